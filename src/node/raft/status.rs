@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use dancu_domain::level::HIGHEST;
 use dancu_proto::cluster::{
-    BackgroundProgress, CallCounters, EncryptionState, Member, NodeState, NodeStatus, RoundTrip,
+    BackgroundProgress, CallCounters, EncryptionState, Member, NodeRole, NodeState, NodeStatus, RoundTrip,
     SnapshotProgress,
 };
 use dancu_runtime::metrics::Metrics;
@@ -127,6 +127,15 @@ fn as_member(answer: NodeStatus, member: Member, voter: bool) -> NodeStatus {
     NodeStatus { state: answer.state, ..unreachable(member, voter, problem) }
 }
 
+/// The problem of a node whose configuration contradicts its role in the cluster.
+fn changed_role(role: NodeRole) -> String {
+    let role = if role == NodeRole::Central { "central" } else { "provincial" };
+    format!(
+        "its setting `role` has changed, but the cluster still has it as a {role} node: set role = \"{role}\" and restart it. To \
+         change its role, remove the node and add it again"
+    )
+}
+
 fn of(replica: &Replica, http_address: &str) -> NodeStatus {
     let watch = replica.raft.metrics();
     let metrics = watch.borrow_watched();
@@ -147,8 +156,13 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         ServerState::Leader => NodeState::Leader,
         ServerState::Shutdown => NodeState::OutOfService,
     };
+    // The role in the membership is the one that counts. It was copied from the configuration when the node joined.
+    let role =
+        metrics.membership_config.membership().get_node(&id).map_or(replica.member.role(), Member::role);
+    let problem =
+        if problem.is_empty() && role != replica.member.role() { changed_role(role) } else { problem };
     NodeStatus {
-        member: Some(replica.member.clone()),
+        member: Some(Member { role: role.into(), ..replica.member.clone() }),
         state: state.into(),
         voter: metrics.membership_config.membership().voter_ids().any(|voter| voter == id),
         term: metrics.current_term,

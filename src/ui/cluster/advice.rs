@@ -7,7 +7,7 @@ mod tests;
 
 use dancu_proto::cluster::{NodeState, NodeStatus};
 
-use super::diagnosis::{Diagnosis, Finding, Trouble, is_electing, name, trouble};
+use super::diagnosis::{Diagnosis, Finding, Trouble, has_wrong_setting, is_electing, name, trouble};
 use super::upgrade::Upgrade;
 use crate::cluster::{backup, certificates};
 use crate::language::{Text, localize, tr};
@@ -90,6 +90,11 @@ pub fn advice(nodes: &[NodeStatus], now_ms: u64) -> Vec<Advice> {
     }));
     all.extend(nodes.iter().filter_map(|node| backup_advice(node, now_ms)));
     all.extend(nodes.iter().flat_map(|node| certificate_advice(node, now_ms)));
+    all.extend(nodes.iter().filter(|node| has_wrong_setting(node)).map(|node| {
+        let text = tr(m::HEALTH_ADVICE_WRONG_SETTING);
+        let advice = Advice::new(Urgency::Soon, text, Place::Node, "systemctl restart dancu@node");
+        advice.because(&node.problem).about(node)
+    }));
     all.extend(upgrade_advice(nodes));
     let mut all = grouped(all);
     all.sort_by_key(|advice| advice.urgency);

@@ -82,7 +82,7 @@ impl Diagnosis {
             Some(trouble) => Self::new(Finding::Trouble, trouble.text(node)),
             None => Self::new(Finding::Well, tr(m::DIAGNOSIS_NODE_WELL)),
         };
-        diagnosis.and(urgent_certificate(node, now_ms()))
+        diagnosis.and(wrong_setting(node)).and(urgent_certificate(node, now_ms()))
     }
 
     /// Diagnoses a cluster. The first node must be the contacted one. The status of the others is as that node sees it.
@@ -99,7 +99,8 @@ impl Diagnosis {
         let stopped = names(backup::stopped(nodes)).map(|nodes| localize(m::HealthBackupStopped { nodes }));
         let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
         let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
-        let diagnosis = service.and(stopped).and(failing).and(certificate);
+        let diagnosis =
+            service.and(stopped).and(failing).and(certificate).and(nodes.iter().find_map(wrong_setting));
         match (BackupHealth::of(nodes), diagnosis.finding) {
             (BackupHealth::Absent, Finding::Well) => {
                 Self::new(Finding::Well, localize(m::HealthWellWithoutBackup { count: nodes.len() }))
@@ -165,6 +166,15 @@ impl Diagnosis {
 fn names<'a>(nodes: impl Iterator<Item = &'a NodeStatus>) -> Option<String> {
     let names: Vec<String> = nodes.map(name).collect();
     (!names.is_empty()).then(|| names.join(tr(m::DIAGNOSIS_NODE_SEPARATOR)))
+}
+
+/// Whether a node serves, but reports that its configuration contradicts the cluster.
+pub(super) fn has_wrong_setting(node: &NodeStatus) -> bool {
+    !node.problem.is_empty() && (is_participating(node) || node.state() == NodeState::Learner)
+}
+
+fn wrong_setting(node: &NodeStatus) -> Option<String> {
+    has_wrong_setting(node).then(|| localize(m::HealthWrongSetting { node: name(node) }))
 }
 
 /// Describes a certificate of the node that has expired or is about to.

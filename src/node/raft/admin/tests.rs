@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dancu_domain::level::HIGHEST;
-use dancu_proto::cluster::{AddNodeRequest, Member, RemoveNodeRequest};
+use dancu_proto::cluster::{AddNodeRequest, Member, NodeRole, NodeState, RemoveNodeRequest};
 use dancu_proto::peer::AdminRequest;
 use dancu_proto::peer::admin_request::Op;
 use dancu_proto::store::Lineage;
@@ -177,5 +177,27 @@ async fn repeated_add_changes_nothing() {
     assert_rejected(site.add(address).await, "was removed");
     site.init(1, &[1]).await.unwrap();
     assert_rejected(site.add(site.address(1)).await, "belongs to another cluster");
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_reports_a_role_that_differs_from_the_membership() {
+    let mut site = Site::waiting().await;
+    let province = site.start("p1", Role::Provincial, None).await;
+    for (position, is_changed) in [(0, false), (province, true)] {
+        site.assign_id(position).await;
+        let node = &site.nodes[position];
+        let member = Member { role: NodeRole::Central.into(), ..node.member() };
+        let voters = std::collections::BTreeMap::from([(member.node_id, member)]);
+        node.replica().unwrap().raft.initialize(voters).await.unwrap();
+        let end = deadline();
+        while node.status().state() != NodeState::Leader {
+            assert!(Instant::now() < end, "{:?}", node.status());
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        let status = node.status();
+        assert_eq!(status.problem.contains("set role = \"central\""), is_changed, "{status:?}");
+        assert_eq!(status.member.unwrap().role(), NodeRole::Central);
+    }
     site.stop().await;
 }

@@ -113,3 +113,18 @@ fn backup_problem_is_reported_with_its_reason() {
     assert_eq!(diagnosis.finding, Finding::Trouble);
     assert!(diagnosis.text.starts_with("n4 cannot keep the backup up to date"), "{}", diagnosis.text);
 }
+
+#[test]
+fn changed_role_is_not_all_well() {
+    for position in [0, 1, 3] {
+        let mut cluster = nodes(&[Leader, Follower, Follower, Learner]);
+        cluster[position].problem = "its setting `role` has changed".to_owned();
+        assert!(advice(&cluster, NOW).iter().any(|advice| advice.reason.contains("`role`")));
+        for diagnosis in [Diagnosis::of(&cluster), Diagnosis::of_node(&cluster[position])] {
+            assert!(
+                diagnosis.finding == Finding::Trouble && diagnosis.text.contains("setting"),
+                "{diagnosis:?}"
+            );
+        }
+    }
+}

@@ -6,8 +6,10 @@ health-backup-absent = NO BACKUP: set [backup] on one node
 health-backup-unknown = No running node writes a backup
 health-backup-stopped = BACKUP STOPPED on { $nodes }
 health-certificate = { $node }: { $problem }
+health-wrong-setting = { $node } has a setting that contradicts the cluster: see below
 health-next-problem = { $first }. { $next }
 
 ## Advice
 
 health-advice-backup-stopped = the backup has stopped, because this node writes it and is down: if all disks failed now, the changes since then would be lost. Start or repair the node
+health-advice-wrong-setting = a setting contradicts the cluster. Correct it, and restart the node

@@ -6,8 +6,10 @@ health-backup-absent = CHƯA CÓ SAO LƯU: hãy cấu hình [backup] trên một
 health-backup-unknown = Không nút nào đang chạy thực hiện sao lưu
 health-backup-stopped = SAO LƯU ĐÃ DỪNG trên { $nodes }
 health-certificate = { $node }: { $problem }
+health-wrong-setting = { $node } có một thiết lập mâu thuẫn với cụm: xem bên dưới
 health-next-problem = { $first }. { $next }
 
 ## Advice
 
 health-advice-backup-stopped = việc sao lưu đã dừng vì nút này thực hiện sao lưu và đang ngừng hoạt động: nếu mọi ổ đĩa hỏng lúc này, các thay đổi từ đó đến nay sẽ mất. Hãy khởi động hoặc sửa nút này
+health-advice-wrong-setting = có một thiết lập mâu thuẫn với cụm. Hãy sửa thiết lập đó rồi khởi động lại nút
