@@ -53,7 +53,7 @@ fn node_trouble_configuration() {
         2,
         &["unknown field", "heartbeat_ms"],
     );
-    refused(&folder.config(&good.replace("central", "regional")), 2, &["role", "regional"]);
+    refused(&folder.config(&good.replace("central", "regional")), 2, &["`role`", "provincial"]);
 }
 
 #[test]

@@ -123,7 +123,7 @@ async fn support_bundle_has_no_secrets_and_needs_no_quorum() {
         .await
     };
     logged_by_third("ExpiredToken").await;
-    // The error about an invalid configuration quotes the line.
+    // The error about an invalid configuration must not reveal the line.
     fs::write(cluster.node(2).config_file(), "[encryption]\nkey_command = 'kms --token=planted'").unwrap();
     signal(&third.0, Signal::HUP);
     let files = logged_by_third("the configuration is invalid").await;

@@ -16,6 +16,7 @@ use std::path::Path;
 
 use toml::{Table, Value};
 
+use super::error::without_value;
 use super::{ConfigError, NodeConfig, Problem, Role, sample, sections};
 
 const PREFIX: &str = "DANCU_";
@@ -116,6 +117,11 @@ fn keys() -> Vec<String> {
     top.map(|(key, _)| (*key).to_owned()).chain(nested).collect()
 }
 
+/// Whether this is the name of a setting or of a table, with or without the table of the setting.
+pub(super) fn is_setting(name: &str) -> bool {
+    keys().iter().any(|key| key == name || key.split('.').any(|part| part == name))
+}
+
 fn variable(key: &str) -> String {
     format!("{PREFIX}{}", key.replace('.', "_").to_uppercase())
 }
@@ -153,7 +159,7 @@ fn missing(error: &toml::de::Error) -> Problem {
             key,
             format!("is missing: set it in a configuration file (--config), or as {}", variable(key)),
         ),
-        None => Problem::new("settings", error.message()),
+        None => Problem::new("settings", without_value(error)),
     }
 }
 
@@ -178,7 +184,7 @@ fn typed(key: &str, text: &OsString) -> Result<Value, Problem> {
         set(&mut table, key, value.clone());
         match table.try_into::<NodeConfig>() {
             Ok(_) => Ok(value),
-            Err(error) => Err(invalid(format!("is not understood: {}", error.message().trim()))),
+            Err(error) => Err(invalid(format!("is not understood: {}", without_value(&error)))),
         }
     };
     tried(text.into()).or_else(|problem| text.parse().map_or(Err(problem), tried))
@@ -192,6 +198,10 @@ fn misspelling(name: &str) -> Option<Problem> {
     let in_table =
         sections().iter().any(|(section, ..)| name.starts_with(&format!("{}_", variable(section))));
     let advice = match similarity(&nearest) >= SIMILAR {
+        // The nearest setting expects the name of a variable, so suggesting it would mislead.
+        _ if bare == "ENCRYPTION_KEY" => {
+            format!("to read the master key from this variable, also set DANCU_ENCRYPTION_KEY_ENV={name}")
+        }
         true => format!("did you mean {nearest}?"),
         false if in_table => "correct or unset it; reference.toml lists all settings".to_owned(),
         false => return None,
@@ -270,7 +280,7 @@ mod tests {
     fn errors_name_the_variable() {
         for (name, value, expected) in [
             ("DANCU_RAFT_KEEP_ENTRIES", "many", "expected u64"),
-            ("DANCU_RAFT_KEEP_ENTRIES", "-1", "-1"),
+            ("DANCU_RAFT_KEEP_ENTRIES", "-1", "invalid value"),
             ("DANCU_PLAINTEXT", "yes", "expected a boolean"),
             ("DANCU_ROLE", "centre", "provincial"),
             ("DANCU_PEER_LISTEN", "7002", "socket address"),
@@ -290,6 +300,40 @@ mod tests {
     }
 
     #[test]
+    fn errors_show_no_key_or_token() {
+        let keys = ["5ec2e7".repeat(11)[..64].to_owned(), format!("{}a=", "5ec2e7".repeat(7))];
+        let hides = |error: String, expected: &str| {
+            assert!(error.contains(expected) && !error.contains("5ec2e7"), "{expected}: {error}");
+        };
+        for key in &keys {
+            for setting in ["KEY_FILE", "KEY_ENV", "PREVIOUS_KEY_FILE", "KEY_COMMAND", "DATA_KEY_DAYS"] {
+                let name = format!("DANCU_ENCRYPTION_{setting}");
+                for value in [key.clone(), format!("KEY={key}\n"), format!("['{key}']")] {
+                    // A list is a valid name for a file or a variable.
+                    if !value.starts_with('[') || setting == "KEY_COMMAND" {
+                        hides(error(&with(&[(name.as_str(), value.as_str())]), None), &name);
+                    }
+                }
+            }
+            // The key file itself is given as the configuration, or is pasted into it.
+            hides(error(&with(&[]), Some(key.as_str())), "line 1");
+            hides(error(&with(&[]), Some(format!("'{key}' = 1").as_str())), "unknown field");
+        }
+        let command = with(&[("DANCU_ENCRYPTION_KEY_COMMAND", "vault --token=5ec2e7 get")]);
+        hides(error(&command, None), "expected a list such as");
+        for (text, expected) in [
+            ("[encryption]\nkey_command = 'vault --token=5ec2e7, expected 5ec2e7'", "in `key_command`"),
+            ("[encryption]\nkey_command = ['vault' '--token=5ec2e7']", "in `key_command`"),
+            ("[encryption]\nkey_command = [\n'vault',\n--token=5ec2e7\n]", "node.toml, line"),
+            ("encryption = { key_command = '5ec2e7' }", "in `encryption`"),
+            ("[encryption]\nkey = '5ec2e7'", "unknown field `key`"),
+            ("role = '5ec2e7'", "provincial"),
+        ] {
+            hides(error(&with(&[]), Some(text)), expected);
+        }
+    }
+
+    #[test]
     fn errors_in_an_incomplete_file_name_the_file() {
         assert!(error(&with(&[]), Some("\n[raft]\nkeep = 1")).starts_with("node.toml, line 3"));
         assert!(error(&with(&[]), Some("raft = 1")).starts_with("node.toml, line 1"));
@@ -304,6 +348,7 @@ mod tests {
             ("DANCU_log_level", "did you mean DANCU_LOG_LEVEL?"),
             ("DANCU_ENCRYPTON_KEY_FILE", "did you mean DANCU_ENCRYPTION_KEY_FILE?"),
             ("DANCU_RAFT_TIMEOUT", "reference.toml"),
+            ("DANCU_ENCRYPTION_KEY", "also set DANCU_ENCRYPTION_KEY_ENV=DANCU_ENCRYPTION_KEY"),
         ] {
             let error = error(&with(&[(name, "secret")]), None);
             assert!(error.contains(name) && error.contains(expected) && !error.contains("secret"), "{error}");

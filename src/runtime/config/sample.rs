@@ -78,6 +78,9 @@ fn render_section(fields: Fields, given: &Table, defaults: &Table, documented: b
         match value {
             Some(value) if !default => text += &format!("{key} = {value}\n"),
             Some(value) if documented => text += &format!("# {key} = {value}\n"),
+            None if documented && key.ends_with("_command") => {
+                text += &format!("# {key} = [\"program\", \"argument\"]\n");
+            }
             None if documented => text += &format!("# {key} = \"...\"\n"),
             _ => {}
         }

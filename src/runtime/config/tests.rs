@@ -51,7 +51,7 @@ fn config_errors_name_file_line_and_key() {
     );
     refused(&format!("{MINIMAL}[raft]\nkeep_entries = \"x\"\n"), &["line 9", "keep_entries", "string"]);
     refused(&MINIMAL.replace("role", "#"), &["role", "missing"]);
-    refused(&MINIMAL.replace("\"central\"", "\"centre\""), &["line 3", "centre", "provincial"]);
+    refused(&MINIMAL.replace("\"central\"", "\"centre\""), &["line 3", "`role`", "provincial"]);
     refused(&MINIMAL.replace("127.0.0.1:7001", "7001"), &["line 5", "client_listen"]);
     refused("name =", &["line 1"]);
     let absent = NodeConfig::load(Path::new("nowhere/node.toml")).unwrap_err().to_string();

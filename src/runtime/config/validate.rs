@@ -2,10 +2,11 @@
 
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 
 use tracing_subscriber::filter::{LevelFilter, Targets};
 
-use super::error::Problem;
+use super::error::{Problem, resembles_key};
 use super::{BackupConfig, EncryptionConfig, HistoryConfig, LimitsConfig, LogConfig, NodeConfig, RaftConfig};
 
 impl NodeConfig {
@@ -116,7 +117,27 @@ impl RaftConfig {
 }
 
 impl EncryptionConfig {
+    /// Rejects a key where the name of its file, variable or program belongs, because later errors show that name.
+    fn check_holds_no_key(&self) -> Result<(), Problem> {
+        let file = |path: &Option<PathBuf>| path.as_ref().map(|path| path.display().to_string());
+        let program = |words: &Option<Vec<String>>| words.as_ref().and_then(|words| words.first().cloned());
+        let names = [
+            ("encryption.key_file", file(&self.key_file), "a file that holds"),
+            ("encryption.key_env", self.key_env.clone(), "an environment variable that holds"),
+            ("encryption.key_command", program(&self.key_command), "a program that prints"),
+            ("encryption.previous_key_file", file(&self.previous_key_file), "a file that holds"),
+            ("encryption.previous_key_command", program(&self.previous_key_command), "a program that prints"),
+        ];
+        match names.into_iter().find(|(_, name, _)| name.as_deref().is_some_and(resembles_key)) {
+            Some((key, _, source)) => {
+                Err(Problem::new(key, format!("looks like a key: set it to the name of {source} the key")))
+            }
+            None => Ok(()),
+        }
+    }
+
     fn validate(&self) -> Result<(), Problem> {
+        self.check_holds_no_key()?;
         let current = at_most_one(&[
             ("encryption.key_file", self.key_file.is_some()),
             ("encryption.key_env", self.key_env.is_some()),

@@ -35,7 +35,7 @@ pub(super) fn field(name: &str, value: &str) -> String {
     } else if matches!(name, "by" | "caller" | "holder") {
         principal(value)
     } else if name == "config_error" {
-        // The error begins with the file and the line number, and may go on to quote that line.
+        // The error begins with the file and the line number, and may go on to quote a name or an address from the file.
         value.split_once(": ").map_or(REDACTED.to_owned(), |(place, _)| format!("{place}: {REDACTED}"))
     } else {
         without_personal_ids(&without_credentials(value))

@@ -100,9 +100,11 @@ impl MasterKey {
     }
 
     fn from_command(setting: &str, command: &[String], timeout: Duration) -> Result<Self, StorageError> {
-        // A whole command line may have been given as the program by mistake, and its arguments may be secret.
-        let program =
-            command.first().and_then(|program| program.split_whitespace().next()).unwrap_or_default();
+        // A whole command line may have been given as the program by mistake, and its arguments and variables may be secret.
+        let program = command
+            .first()
+            .and_then(|program| program.trim().split([' ', '\t', '\n', '=']).next())
+            .unwrap_or_default();
         let what = format!("the command {program} (encryption.{setting})");
         Self::parse(&what, &String::from_utf8_lossy(&command::output(&what, command, timeout)?))
     }

@@ -346,6 +346,7 @@ fn failed_key_command_is_classified_and_reveals_no_secret() {
         (&["yes", &secret], false, "more than 4096 bytes"),
         (&["no-such-kms-client", &secret], false, "cannot be started"),
         (&[&format!("echo {secret}")], false, "without a shell"),
+        (&[&format!("TOKEN={secret}"), "vault"], false, "without a shell"),
         (&[], false, "names no program"),
     ] {
         let config = EncryptionConfig { key_command: words(command), ..EncryptionConfig::default() };
