@@ -164,7 +164,12 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Key { file } => key(&file, output),
         Command::Status { from } => status(&from.place()?, from.stale_after_ms(), output).await,
         Command::Drill { connect, from, opener, scratch } => {
-            let source = opener.source(&from.place()?).await?;
+            let place = from.place()?;
+            let source = opener.source(&place).await?;
+            // This is only a hint, so a problem with another archive must not prevent the drill.
+            if let Ok(Some(key)) = source.archive().newer_key(&place).await {
+                dancu_ui::errln!("{}", localize(m::BackupNewerKey { key }));
+            }
             drill(&connect, &source, &scratch, output).await
         }
     }
@@ -198,22 +203,30 @@ struct ArchiveStatus {
     ranges: Vec<Range>,
     /// The time up to which everything was archived.
     newest_ms: Option<u64>,
+    /// The key of the archive that continues this one, if this one is no longer written.
+    continued_by: Option<String>,
     problems: Vec<String>,
     trail: TrailReport,
     drill: Option<DrillResult>,
 }
 
 impl ArchiveStatus {
-    async fn of(archive: Archive, stale_after_ms: u64) -> Result<Self, Failure> {
+    async fn of(place: &Place, archive: Archive, stale_after_ms: u64) -> Result<Self, Failure> {
         let (survey, drill) =
             (archive.survey().await.map_err(failure)?, archive.last_drill().await.map_err(failure)?);
         let newest_ms = survey.catalog.newest.map(|(_, at_ms)| at_ms);
         let trail = archive.trail().await.map_err(failure)?;
-        let mut problems: Vec<_> =
-            survey.complaints(now_ms(), stale_after_ms).iter().map(complaint_text).collect();
+        let mut complaints = survey.complaints(now_ms(), stale_after_ms);
+        let is_old = complaints.iter().any(|complaint| matches!(complaint, Complaint::Old(_)));
+        let continued_by = if is_old { archive.newer_key(place).await.map_err(failure)? } else { None };
+        if continued_by.is_some() {
+            // A closed archive gets neither new entries nor a first base. Its damage still counts.
+            complaints.retain(|complaint| !matches!(complaint, Complaint::Old(_) | Complaint::Nothing));
+        }
+        let mut problems: Vec<_> = complaints.iter().map(complaint_text).collect();
         // If the whole backup is stale, one problem says so.
         problems.extend(trail::complaints(&trail, newest_ms.unwrap_or(0).saturating_sub(stale_after_ms)));
-        Ok(Self { archive, ranges: survey.catalog.ranges(), newest_ms, problems, trail, drill })
+        Ok(Self { archive, ranges: survey.catalog.ranges(), newest_ms, continued_by, problems, trail, drill })
     }
 
     fn is_healthy(&self) -> bool {
@@ -224,7 +237,7 @@ impl ArchiveStatus {
 async fn status(place: &Place, stale_after_ms: u64, output: &Output) -> Result<ExitCode, Failure> {
     let mut all = Vec::new();
     for archive in Archive::all(place).await.map_err(failure)? {
-        all.push(ArchiveStatus::of(archive, stale_after_ms).await?);
+        all.push(ArchiveStatus::of(place, archive, stale_after_ms).await?);
     }
     if all.is_empty() {
         return Err(Failure::Negative(format!("{} holds no backup", place.shown())));
@@ -246,6 +259,7 @@ fn status_json(status: &ArchiveStatus) -> Value {
         "key_id": status.archive.key_id,
         "restorable": ranges.collect::<Vec<_>>(),
         "newest_at": status.newest_ms.map(time::utc),
+        "continued_by_key_id": status.continued_by,
         "problems": status.problems,
         "audit_trail": trail::as_json(&status.trail),
         "last_drill": status.drill.as_ref().map(drill_json),
@@ -300,6 +314,9 @@ fn status_text(status: &ArchiveStatus) -> String {
         rows.push(row("restorable", format!("{from} .. {to}, revisions {first} .. {end}")));
     }
     rows.push(row("newest", status.newest_ms.map_or("unknown".to_owned(), |at_ms| ago(at_ms, now_ms()))));
+    if let Some(key) = &status.continued_by {
+        rows.push(row(tr(m::BACKUP_CLOSED), localize(m::BackupContinued { key })));
+    }
     rows.push(row(tr(m::BACKUP_TRAIL), trail::summary(&status.trail)));
     rows.extend(status.problems.iter().map(|problem| row("PROBLEM", problem.clone())));
     rows.push(row("checked", CHECKED.to_owned()));

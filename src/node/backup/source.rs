@@ -313,6 +313,23 @@ impl Source {
     }
 }
 
+impl Archive {
+    /// The ID of another key for which this cluster has a backup in `place` that can be restored to a later point, as it has after
+    /// `backup.key` was changed. If there are several, the one that reaches furthest.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub async fn newer_key(&self, place: &Place) -> Result<Option<String>, BackupError> {
+        let mut ends = Vec::new();
+        for archive in Self::all(place).await?.into_iter().filter(|it| it.cluster_id == self.cluster_id) {
+            let end = archive.catalog().await?.ranges().last().map(|range| range.to);
+            // In a tie, this archive wins.
+            ends.push((end, archive.key_id == self.key_id, archive.key_id));
+        }
+        Ok(ends.into_iter().max().filter(|(_, is_own, _)| !is_own).map(|(.., key_id)| key_id))
+    }
+}
+
 fn refused<T>(detail: String) -> Result<T, BackupError> {
     Err(BackupError::Input(format!("{detail}. Nothing was changed")))
 }

@@ -25,3 +25,9 @@ restore-trail-problem = NHẬT KÝ TRUY CẬP: { $problem }
 restore-protections-lost = BIỆN PHÁP BẢO VỆ BỊ MẤT, vì những người này được thêm vào sau đó và hiện không có hồ sơ
 restore-protections-lost-advice = Họ sẽ không được bảo vệ nếu một cơ quan đăng ký lại họ. Hãy báo ngay cho cơ quan bảo vệ để áp dụng lại từng biện pháp ngay khi người đó được đăng ký. Người kiểm tra có thể xem cơ quan, cán bộ, thời điểm và số hồ sơ của từng lần áp dụng bằng `dancu audit history --uid UID --json`.
 restore-not-in-proof = Kết quả này không cho biết một lượt ghi có bị hoàn tác do khôi phục dữ liệu hay không. `dancu audit find --writes` và `dancu audit history` đánh dấu các lượt ghi đã bị hoàn tác.
+
+## After the backup key was changed
+
+backup-closed = đã đóng
+backup-continued = bản sao lưu của cụm này được tiếp tục với khóa { $key }
+backup-newer-key = Cụm này có bản sao lưu mới hơn cho một khóa khác, { $key }. Nếu `backup.key` đã được thay, hãy diễn tập với khóa đó: bản sao lưu của khóa cũ không thể theo kịp cụm.

@@ -191,3 +191,25 @@ async fn slow_store_is_asked_for_many_segments_at_once() {
     let rounds = begun.elapsed().as_secs();
     assert!(rounds <= 200 / 16, "200 segments took as long as {rounds} requests one after the other");
 }
+
+#[tokio::test]
+async fn only_a_restorable_later_archive_of_the_same_cluster_has_a_newer_key() {
+    let (folder, place) = (tempfile::tempdir().unwrap(), in_memory());
+    let mut register = Register::open(folder.path(), 5);
+    let (old_key, new_key) = (key().public(), key().public());
+    let (old, new) = (Archive::of(&place, CLUSTER, &old_key), Archive::of(&place, CLUSTER, &new_key));
+    (0..10).for_each(|_| register.grow());
+    register.archive_base(&old, &old_key).await;
+    register.archive_log(&old, &old_key, 0).await;
+    (0..10).for_each(|_| register.grow());
+    let foreign = Archive::of(&place, "other", &new_key);
+    register.archive_base(&foreign, &new_key).await;
+    register.archive_log(&foreign, &new_key, 0).await;
+    register.archive_log(&new, &new_key, 0).await;
+    assert_eq!(old.newer_key(&place).await.unwrap(), None, "the new archive has no base yet");
+    (0..10).for_each(|_| register.grow());
+    register.archive_base(&new, &new_key).await;
+    register.archive_log(&new, &new_key, 20).await;
+    assert_eq!(old.newer_key(&place).await.unwrap(), Some(new_key.id()));
+    assert_eq!(new.newer_key(&place).await.unwrap(), None);
+}
