@@ -111,7 +111,7 @@ pub enum Command {
         /// monitoring
         #[arg(long)]
         check: bool,
-        /// With --check, also exit with code 1 if the cluster has no backup
+        /// With --check, also exit with code 1 if the cluster has no backup, or if there is no cluster
         #[arg(long, requires = "check", conflicts_with = "local")]
         require_backup: bool,
     },
@@ -273,14 +273,19 @@ async fn status(
         },
         || described(&diagnosis, &cluster_id, &nodes),
     )?;
-    Ok(match diagnosis.finding {
-        Finding::NoWrites => Failure::Unavailable(diagnosis.text).code().into(),
-        Finding::Trouble if check => Failure::Negative(diagnosis.text).code().into(),
-        _ if require_backup && backup == BackupHealth::Absent => {
-            Failure::Negative(diagnosis.text).code().into()
+    Ok(status_code(diagnosis, check, require_backup.then_some(backup)).into())
+}
+
+/// The exit code of `dancu cluster status`. `required_backup` is the health of the backup, if one is required.
+fn status_code(diagnosis: Diagnosis, check: bool, required_backup: Option<BackupHealth>) -> u8 {
+    match diagnosis.finding {
+        Finding::NoWrites => Failure::Unavailable(diagnosis.text).code(),
+        Finding::Trouble if check => Failure::Negative(diagnosis.text).code(),
+        _ if required_backup.is_some_and(|backup| backup != BackupHealth::Current) => {
+            Failure::Negative(diagnosis.text).code()
         }
-        _ => ExitCode::SUCCESS,
-    })
+        _ => 0,
+    }
 }
 
 /// Asks for confirmation before a removal that may be a mistake.
@@ -297,4 +302,24 @@ fn confirm(status: &StatusResponse, node_id: u64) -> Result<(), Failure> {
 fn members_text(members: &[Member]) -> String {
     let line = |m: &Member| format!("  node {} {} at {}", m.node_id, m.name, m.client_address);
     members.iter().map(line).collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::cluster::{BackupStatus, NodeState, NodeStatus};
+
+    use super::*;
+
+    #[test]
+    fn required_backup_fails_unless_a_backup_is_current() {
+        for (state, backup, expected) in [
+            (NodeState::Waiting, None, [0, 1]),
+            (NodeState::Leader, None, [0, 1]),
+            (NodeState::Leader, Some(BackupStatus::default()), [0, 0]),
+        ] {
+            let nodes = [NodeStatus { state: state.into(), voter: true, backup, ..NodeStatus::default() }];
+            let code = |required| status_code(Diagnosis::of(&nodes), true, required);
+            assert_eq!([code(None), code(Some(BackupHealth::of(&nodes)))], expected, "{state:?}");
+        }
+    }
 }

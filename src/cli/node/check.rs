@@ -65,14 +65,23 @@ fn report(config: &NodeConfig, environment: &Environment) -> Result<Report, Fail
     let absent = [("client_tls", &config.client_tls), ("peer_tls", &config.peer_tls)];
     let absent = absent.into_iter().filter(|(_, directory)| directory.is_none());
     warnings.extend(absent.map(|(setting, _)| localize(m::NodeCheckPlaintext { setting })));
+    let keys = config.encryption.key_file.iter().chain(&config.encryption.previous_key_file);
+    let exposed = keys.filter(|key| is_inside(key, &config.data_dir));
+    warnings.extend(exposed.map(|key| localize(m::NodeCheckKeyInData { path: key.display() })));
 
-    let mut not_checked = vec![localize(m::NODE_CHECK_NETWORK), localize(m::NODE_CHECK_DATA)];
+    let mut not_checked =
+        vec![localize(m::NODE_CHECK_NETWORK), localize(m::NODE_CHECK_DATA), localize(m::NODE_CHECK_ROLE)];
     if let (Some(to), Some(key)) = (&config.backup.to, &config.backup.key) {
         PublicKey::parse(key).map_err(|error| Failure::Input(format!("backup.key: {error}")))?;
         checked.push(localize(m::NODE_CHECK_BACKUP_KEY));
         not_checked.push(localize(m::NodeCheckBackupPlace { place: to }));
     }
     Ok(Report { checked, warnings, not_checked })
+}
+
+/// Whether a file is stored below a directory, after symbolic links are resolved.
+fn is_inside(file: &Path, directory: &Path) -> bool {
+    matches!((file.canonicalize(), directory.canonicalize()), (Ok(file), Ok(directory)) if file.starts_with(&directory))
 }
 
 /// Checks that the data directory is this node's, and that this user can write to it or create it.
@@ -175,6 +184,27 @@ mod tests {
         config.name = "b".to_owned();
         let error = report(&config, &Environment::default()).unwrap_err();
         assert!(error.to_string().contains("belongs to the node a"), "{error}");
+    }
+
+    #[test]
+    fn master_key_inside_the_data_directory_causes_a_warning() {
+        use std::os::unix::fs::{PermissionsExt as _, symlink};
+        let directory = tempfile::tempdir().unwrap();
+        let at = |name: &str| directory.path().join(name);
+        fs::create_dir(at("data")).unwrap();
+        for name in ["data/master.key", "data.key"] {
+            fs::write(at(name), "ab".repeat(32)).unwrap();
+            fs::set_permissions(at(name), fs::Permissions::from_mode(0o600)).unwrap();
+        }
+        symlink(at("data/master.key"), at("link")).unwrap();
+        for (name, warns) in
+            [("data/master.key", true), ("link", true), ("data.key", false), ("data/../data.key", false)]
+        {
+            let mut config = NodeConfig::loopback("a", Role::Central, &at("data"));
+            config.encryption.key_file = Some(at(name));
+            let found = report(&config, &Environment::default()).unwrap();
+            assert_eq!(found.warnings.concat().contains("inside `data_dir`"), warns, "{name}: {found:?}");
+        }
     }
 
     #[test]

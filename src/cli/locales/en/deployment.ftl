@@ -12,9 +12,11 @@ node-check-unwritable = this user cannot write to `data_dir` { $path }: { $error
 node-check-unfinished = a load or restore into `data_dir` { $path } was interrupted. Run the same command again, or empty the directory
 node-check-ignored = the environment variable { $variable } is not a setting, and has no effect
 node-check-plaintext = { $setting } is not set, so that port has no TLS
+node-check-key-in-data = the master key { $path } is inside `data_dir`, so every copy of the data includes the key that decrypts it. Move it to another disk
 node-check-backup-key = the format of `backup.key`
 node-check-network = whether the ports are free, and whether other machines reach this node and trust its certificates
 node-check-data = the integrity of the stored data, and the free disk space
+node-check-role = whether `role` is the role that the cluster has for this node. `dancu cluster status` reports a difference
 node-check-backup-place = whether the backup can be written to { $place }
 
 ## dancu node --ready

@@ -12,9 +12,11 @@ node-check-unwritable = người dùng này không ghi được vào `data_dir` 
 node-check-unfinished = việc nạp hoặc khôi phục vào `data_dir` { $path } đã bị gián đoạn. Hãy chạy lại lệnh đó, hoặc làm trống thư mục
 node-check-ignored = biến môi trường { $variable } không phải là một thiết lập và không có tác dụng
 node-check-plaintext = chưa đặt { $setting } nên cổng đó không có TLS
+node-check-key-in-data = khóa chính { $path } nằm trong `data_dir`, nên mọi bản sao của dữ liệu đều kèm theo khóa giải mã. Hãy chuyển khóa sang ổ đĩa khác
 node-check-backup-key = định dạng của `backup.key`
 node-check-network = các cổng có còn trống không, các máy khác có kết nối được và có tin chứng thư của nút này không
 node-check-data = tính toàn vẹn của dữ liệu đã lưu và dung lượng đĩa còn trống
+node-check-role = `role` có đúng là vai trò của nút này trong cụm không. `dancu cluster status` sẽ báo nếu khác
 node-check-backup-place = có ghi được bản sao lưu vào { $place } không
 
 ## dancu node --ready
