@@ -56,7 +56,7 @@ pub enum Command {
         #[command(subcommand)]
         to: Issue,
     },
-    /// Replace certificates that expire soon, with new keys
+    /// Replace certificates that expire soon, with new keys. Revoked certificates are skipped
     Renew {
         #[command(flatten)]
         place: AuthorityFolder,
@@ -290,9 +290,12 @@ fn renew(folder: &Path, within: u32, days: u32, output: &Output) -> Result<ExitC
         bound.extend(done.bound.iter().map(named));
         authorities.push((circle.name(), date(authority.ends())));
     }
+    let skipped = revoked_holders(folder, now_ms() / 1000 + u64::from(within) * 86_400)?;
     let text = || {
         let mut text = match &renewed[..] {
-            [] if bound.is_empty() => format!("no certificate ends within {within} days"),
+            [] if bound.is_empty() && skipped.is_empty() => {
+                format!("no certificate ends within {within} days")
+            }
             [] => "nothing to renew".to_owned(),
             renewed => format!("renewed, to be copied to their holders:\n  {}", renewed.join("\n  ")),
         };
@@ -300,13 +303,43 @@ fn renew(folder: &Path, within: u32, days: u32, output: &Output) -> Result<ExitC
             text += "\nend with their authority: see dancu certs replace-authority\n  ";
             text += &bound.join("\n  ");
         }
+        text += &skipped_text(&skipped);
         let ends =
             authorities.iter().map(|(circle, ends)| format!("\nthe authority of {circle} ends on {ends}"));
         text + &ends.collect::<String>()
     };
     let ends: Value = authorities.iter().map(|(circle, ends)| ((*circle).to_owned(), json!(ends))).collect();
-    output
-        .result(|| json!({ "renewed": renewed, "end_with_authority": bound, "authorities_end": ends }), text)
+    let json = || {
+        json!({
+            "renewed": renewed,
+            "end_with_authority": bound,
+            "skipped_revoked": skipped,
+            "authorities_end": ends,
+        })
+    };
+    output.result(json, text)
+}
+
+/// Names the subjects whose certificates are revoked, and expire no later than `until`.
+fn revoked_holders(folder: &Path, until: u64) -> Result<Vec<String>, Failure> {
+    let mut names = Vec::new();
+    for circle in TRUST_DOMAINS {
+        let revoked = Authority::open(folder, circle)?.revoked_holders()?;
+        let due = revoked.into_iter().filter(|one| one.ends <= until).filter_map(|one| one.holder);
+        names.extend(due.map(|holder| format!("{}: {holder}", circle.name())));
+    }
+    Ok(names)
+}
+
+/// The lines that report skipped subjects. Each starts with a line break.
+fn skipped_text(revoked: &[String]) -> String {
+    if revoked.is_empty() {
+        return String::new();
+    }
+    format!(
+        "\nskipped, because they are revoked (dancu certs issue admits one again):\n  {}",
+        revoked.join("\n  ")
+    )
 }
 
 fn revoke(
@@ -424,7 +457,7 @@ fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
 pub enum Step {
     /// Create new CAs, which all nodes and clients will trust in addition to the current ones
     Announce,
-    /// Issue new certificates for all nodes and clients, signed by the new CAs
+    /// Issue new certificates for all nodes and clients that are not revoked, signed by the new CAs
     Switch,
     /// Remove the old CAs
     Finish,
@@ -443,7 +476,7 @@ pub fn replace(folder: &Path, step: Step, days: (u32, u32), output: &Output) -> 
         ),
         Step::Switch => (
             authority::Step::Switch,
-            "all holders have new certificates. Copy each folder to its holder",
+            "all holders that are not revoked have new certificates. Copy each folder to its holder",
             "finish",
         ),
         Step::Finish => (
@@ -463,15 +496,16 @@ pub fn replace(folder: &Path, step: Step, days: (u32, u32), output: &Output) -> 
         return Err(Failure::Input(why.to_owned()));
     }
     let renewed: Vec<String> = done.into_iter().flatten().flatten().collect();
+    let skipped = if step == Step::Switch { revoked_holders(folder, u64::MAX)? } else { Vec::new() };
     let text = || {
         let shown = folder.display();
         let next = match next {
             "" => String::new(),
             next => format!("\nonce all have it: dancu certs replace-authority --folder {shown} {next}"),
         };
-        format!("{told}{next}")
+        format!("{told}{}{next}", skipped_text(&skipped))
     };
-    output.result(|| json!({ "renewed": renewed, "next": next }), text)
+    output.result(|| json!({ "renewed": renewed, "skipped_revoked": skipped, "next": next }), text)
 }
 
 #[cfg(test)]

@@ -119,6 +119,16 @@ async fn cluster_tls_certificates_change_without_a_restart() {
         |circle: TrustDomain| format!("certificate_expires_seconds{{listener=\"{}\"}}", circle.name());
     let expires = cluster.metric(0, &expiry(TrustDomain::Peers));
     certs(&cluster, &["renew", "--within", "400", "--days", "500"]);
+    // A renewal skips the revoked node, which needs new certificates.
+    let config = cluster.node(3).config().clone();
+    let host = config.client_listen.ip().to_string();
+    certs(&cluster, &["issue", "node", "province-revoked", "--host", &host, "--days", "500"]);
+    for folder in [config.client_tls.unwrap(), config.peer_tls.unwrap()] {
+        for name in ["holder.key", "holder.pem"] {
+            let issued = folder.with_file_name("node-province-revoked").join(name);
+            std::fs::copy(issued, folder.join(name)).unwrap();
+        }
+    }
     for (i, circle) in [
         (0, TrustDomain::Peers),
         (1, TrustDomain::Clients),

@@ -9,7 +9,7 @@ use x509_parser::prelude::FromDer as _;
 use x509_parser::revocation_list::{CertificateRevocationList, RevokedCertificate};
 
 use super::store::{certificate, holders, read, unusable};
-use super::{CERTIFICATE, Result};
+use super::{Authority, CERTIFICATE, Result};
 use crate::tls::files::{self, AUTHORITY, REVOKED};
 use crate::tls::{Principal, TrustDomain};
 
@@ -48,19 +48,40 @@ pub fn list(root: &Path) -> Result<Vec<Listed>> {
             }
         }
         for folder in own.into_iter().chain(holders(&folder)?) {
-            listed.push(of_holder(folder)?);
+            listed.push(of_holder(&folder, &folder.join(REVOKED))?);
         }
     }
     Ok(listed)
 }
 
-fn of_holder(folder: PathBuf) -> Result<Listed> {
-    let path = files::locate(&folder, CERTIFICATE);
+impl Authority {
+    /// The subjects whose current certificates are revoked. Renewals and rotations skip them.
+    ///
+    /// # Errors
+    /// When a certificate or the revocation list is unreadable.
+    pub fn revoked_holders(&self) -> Result<Vec<Listed>> {
+        Ok(self.holders()?.into_iter().filter(|one| one.revoked).collect())
+    }
+
+    /// The directories of the subjects whose current certificates are not revoked.
+    pub(super) fn unrevoked_folders(&self) -> Result<Vec<PathBuf>> {
+        Ok(self.holders()?.into_iter().filter(|one| !one.revoked).map(|one| one.folder).collect())
+    }
+
+    /// All subjects, checked against the CA's own lists.
+    fn holders(&self) -> Result<Vec<Listed>> {
+        let lists = self.folder.join(REVOKED);
+        self.folders()?.iter().map(|folder| of_holder(folder, &lists)).collect()
+    }
+}
+
+fn of_holder(folder: &Path, lists: &Path) -> Result<Listed> {
+    let path = files::locate(folder, CERTIFICATE);
     let der = certificate(&path)?;
     let holder = Principal::of(&der).map_err(unusable(&path))?;
     let ends = files::ends(&der).map_err(unusable(&path))?;
-    let revoked = is_revoked(&der, &folder.join(REVOKED))?;
-    Ok(Listed { holder: Some(holder), folder, ends, revoked })
+    let revoked = is_revoked(&der, lists)?;
+    Ok(Listed { holder: Some(holder), folder: folder.to_owned(), ends, revoked })
 }
 
 fn is_revoked(certificate: &CertificateDer<'_>, lists: &Path) -> Result<bool> {

@@ -236,14 +236,14 @@ impl Authority {
     }
 
     /// Renews the certificates that expire within `within` days. The new ones are valid for `days` days. A subject whose private
-    /// key is not stored here keeps its key.
+    /// key is not stored here keeps its key. [Revoked subjects](Authority::revoked_holders) are skipped.
     ///
     /// # Errors
     /// When a certificate cannot be read, or a file cannot be written.
     pub fn renew(&self, within: u32, days: u32) -> Result<Renewed> {
         let until = files::now() + DAY * u64::from(within);
         let mut renewed = Renewed::default();
-        for folder in self.folders()? {
+        for folder in self.unrevoked_folders()? {
             let path = folder.join(CERTIFICATE);
             let der = certificate(&path)?;
             let ends = files::ends(&der).map_err(unusable(&path))?;

@@ -13,6 +13,8 @@
 //! A certificate may be used only once every node trusts its CA, and a CA may be removed only once none of the certificates that
 //! it issued is in use. Each step must therefore wait until all subjects have the files from the previous step. An interrupted
 //! step can be rerun.
+//!
+//! A revoked subject gets no new certificate. `finish` enters its old one in the new CA's list, so that it stays marked as revoked.
 
 use std::path::Path;
 
@@ -32,7 +34,7 @@ const PREVIOUS_KEY: &str = "previous.key";
 pub enum Step {
     /// Creates the new CA and adds it to the trusted bundle.
     Announce,
-    /// Reissues all certificates from the new CA.
+    /// Reissues all certificates from the new CA, except revoked ones.
     Switch,
     /// Removes the old CA.
     Finish,
@@ -94,9 +96,9 @@ impl Authority {
         write(next, &key, Visibility::Private)
     }
 
-    /// True if any subject's current certificate was signed by another CA.
+    /// True if any subject's current certificate was signed by another CA, and is not revoked.
     fn has_others(&self) -> Result<bool> {
-        for folder in self.folders()? {
+        for folder in self.unrevoked_folders()? {
             if !self.signer.has_signed(&certificate(&folder.join(CERTIFICATE))?) {
                 return Ok(true);
             }
@@ -104,10 +106,10 @@ impl Authority {
         Ok(false)
     }
 
-    /// Reissues every certificate that was signed by another CA.
+    /// Reissues every certificate that was signed by another CA, and is not revoked.
     fn reissue_all(&self, days: u32) -> Result<Vec<Principal>> {
         let mut renewed = Vec::new();
-        for folder in self.folders()? {
+        for folder in self.unrevoked_folders()? {
             let path = folder.join(CERTIFICATE);
             let der = certificate(&path)?;
             if !self.signer.has_signed(&der) {
@@ -121,7 +123,9 @@ impl Authority {
     fn finish(&self, previous: &Path) -> Result<()> {
         self.distribute_bundle(&self.signer.pem)?;
         if self.folder.join(REVOKED).exists() {
-            self.publish(std::iter::once(&self.signer), &[])?;
+            let revoked = self.revoked_holders()?;
+            let revoked = revoked.iter().map(|one| certificate(&one.folder.join(CERTIFICATE)));
+            self.publish(std::iter::once(&self.signer), &revoked.collect::<Result<Vec<_>>>()?)?;
         }
         remove(previous)
     }

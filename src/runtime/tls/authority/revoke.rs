@@ -40,7 +40,8 @@ impl Authority {
         self.publish(std::iter::once(&self.signer).chain(&self.previous), &found)
     }
 
-    /// Writes these CAs' lists with their existing entries plus `revoked`, and copies them to every subject's directory.
+    /// Writes these CAs' lists with their existing entries plus `revoked`, and copies them to every subject's directory. Serial
+    /// numbers are random, so an entry for another CA's certificate affects none of this CA's.
     pub(super) fn publish<'a>(
         &self,
         signers: impl Iterator<Item = &'a Signer>,
@@ -50,7 +51,7 @@ impl Authority {
         let mut lists = String::new();
         for signer in signers {
             let mut entries = self.revoked(signer)?;
-            for der in revoked.iter().filter(|der| signer.has_signed(der)) {
+            for der in revoked {
                 let (_, parsed) = parse_x509_certificate(der).map_err(unusable(&path))?;
                 let serial_number = SerialNumber::from_slice(parsed.tbs_certificate.raw_serial());
                 if entries.iter().all(|one| one.serial_number != serial_number) {

@@ -269,3 +269,38 @@ fn officer_is_renewed_and_revoked_alone() {
     let listed: Vec<_> = listed.into_iter().filter(|it| it.revoked).map(|it| it.holder).collect();
     assert_eq!(listed, [Some(revoked)]);
 }
+
+#[test]
+fn revoked_holders_survive_renewals_and_rotations_until_they_are_issued_anew() {
+    let root = tempfile::tempdir().unwrap();
+    let authority = Authority::init(root.path(), TrustDomain::Clients, 1000).unwrap();
+    let open = || Authority::open(root.path(), TrustDomain::Clients).unwrap();
+    let (valid, request) = (Principal::agency("G1"), root.path().join("request"));
+    let revoked = [
+        Principal::agency("bank"),
+        Principal::node("central-1"),
+        Principal::officer("G1", "7", "Bình"),
+        Principal::operator("hoa", Right::Administer),
+    ];
+    for holder in revoked.iter().chain([&valid]) {
+        authority.issue(holder, &[], 10).unwrap();
+    }
+    fs::write(&request, RSA_REQUEST).unwrap();
+    authority.sign_request(&revoked[0], &request, 10).unwrap();
+    for holder in &revoked {
+        authority.revoke(holder).unwrap();
+    }
+    let listed = || list(root.path()).unwrap().into_iter().filter(|one| one.revoked).collect::<Vec<_>>();
+    let before = listed();
+    assert_eq!(before.iter().filter_map(|one| one.holder.clone()).collect::<Vec<_>>(), revoked);
+    for step in [Step::Announce, Step::Switch, Step::Finish].repeat(2) {
+        let reissued = Authority::replace(root.path(), TrustDomain::Clients, step, (1000, 20)).unwrap();
+        assert_eq!(reissued.unwrap().len(), usize::from(step == Step::Switch), "{step:?}");
+        assert_eq!(open().renew(500, 30).unwrap().holders, std::slice::from_ref(&valid), "{step:?}");
+        assert_eq!(listed(), before, "{step:?}");
+        assert_eq!(open().revoked_holders().unwrap(), before, "{step:?}");
+    }
+    open().issue(&revoked[3], &[], 10).unwrap();
+    assert_eq!(listed(), before[..3]);
+    assert_eq!(open().renew(500, 30).unwrap().holders, [valid, revoked[3].clone()]);
+}
