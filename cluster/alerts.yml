@@ -54,6 +54,7 @@ groups:
             and dancu_process_cpu_seconds_total and dancu_ready and dancu_recovery_unconfirmed and dancu_staleness_bound_seconds
             and on (job, instance) dancu_authority_expires_seconds
             and on (job, instance) dancu_certificate_expires_seconds
+            and on (job, instance) dancu_certificate_files_unusable
             and on (job, instance) dancu_stalled_seconds
           )
         for: 15m
@@ -199,6 +200,14 @@ groups:
         annotations:
           summary: "A CA of {{ $labels.listener }} at {{ $labels.instance }} expires in {{ $value | humanize }} days"
           description: Afterwards no connection to the node is possible. dancu cluster status names the CA.
+
+      - alert: DancuCertificateFilesUnusable
+        expr: dancu_certificate_files_unusable == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The certificate files for {{ $labels.listener }} of {{ $labels.instance }} are unusable"
+          description: A revocation or renewal has not taken effect, or the node's own certificate is invalid. dancu cluster status gives the reason.
 
       # A node without a revocation list has no such metric.
       - alert: DancuRevocationListStale

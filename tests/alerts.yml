@@ -292,3 +292,14 @@ tests:
         exp_samples:
           - {labels: '{alertname="DancuAgencyReadsUnusual",agency="BANK01"}', value: 1}
           - {labels: '{alertname="DancuOfficerLimitReached",agency="G01"}', value: 1}
+
+  # Node a rejects its files for good. Node b does so for three minutes, while an operator copies them.
+  - interval: 1m
+    input_series:
+      - {series: 'dancu_certificate_files_unusable{job="dancu",instance="a",listener="clients"}', values: '0 1x20'}
+      - {series: 'dancu_certificate_files_unusable{job="dancu",instance="b",listener="clients"}', values: '0x4 1x2 0x13'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="DancuCertificateFilesUnusable"})
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{instance="a"}', value: 1}

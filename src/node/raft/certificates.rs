@@ -1,5 +1,5 @@
 //! A node's certificates and master keys as an operator handles them: checking them before a start, reloading the certificates,
-//! and reporting when they expire.
+//! and reporting their expiry and problems.
 
 use std::sync::Arc;
 
@@ -68,27 +68,33 @@ impl Node {
         }
     }
 
-    /// The expiry times of each listener's certificate, CAs and revocation lists.
+    /// The expiry times of each listener's certificate, CAs and revocation lists, and the problems with its files.
     pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
         let shown = [(TrustDomain::Clients, self.client_tls.get()), (TrustDomain::Peers, self.tls.as_ref())];
         let status = |(circle, tls): (TrustDomain, Option<&Arc<Tls>>)| {
-            let expiries = tls?.expiries();
-            let ends = expiries.ends();
-            Some(CertificateStatus {
-                listener: circle.name().to_owned(),
-                ends_ms: ends.certificate.saturating_mul(1000),
-                authority_ends_ms: ends.authority.saturating_mul(1000),
-                external: expiries.is_external,
-                expiries: expiries.parts.into_iter().map(expiry).collect(),
-                ..CertificateStatus::default()
-            })
+            Some(listener_status(&self.config, circle, tls?))
         };
         shown.into_iter().filter_map(status).collect()
     }
 }
 
-/// Warns if the certificate for clients lacks the address that the node advertises. That is no error, because all clients may
-/// connect through a load balancer.
+fn listener_status(config: &NodeConfig, listener: TrustDomain, tls: &Tls) -> CertificateStatus {
+    let expiries = tls.expiries();
+    let ends = expiries.ends();
+    let uncovered = || uncovered_host(config, tls).filter(|_| listener == TrustDomain::Clients);
+    CertificateStatus {
+        listener: listener.name().to_owned(),
+        ends_ms: ends.certificate.saturating_mul(1000),
+        authority_ends_ms: ends.authority.saturating_mul(1000),
+        external: expiries.is_external,
+        expiries: expiries.parts.into_iter().map(expiry).collect(),
+        rejected_files: tls.rejected_files().unwrap_or_default(),
+        problem: tls.problem().or_else(uncovered).unwrap_or_default(),
+    }
+}
+
+/// Warns if the certificate for clients lacks the address that the node advertises. The node starts anyway, because clients may
+/// know it by another name.
 fn uncovered_host(config: &NodeConfig, tls: &Tls) -> Option<String> {
     let address = config.client_address(config.client_listen);
     let host = address.rsplit_once(':')?.0.trim_matches(['[', ']']);
@@ -150,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn check_warns_of_an_advertised_host_that_the_certificate_lacks() {
+    fn check_and_status_report_an_advertised_host_that_the_certificate_lacks() {
         let folder = tempfile::tempdir().unwrap();
         let mut config = NodeConfig::loopback("a", Role::Central, &folder.path().join("data"));
         let authority = Authority::init(folder.path(), TrustDomain::Clients, 1000).unwrap();
@@ -165,6 +171,10 @@ mod tests {
                 expected,
                 "{advertised:?}"
             );
+            let tls = Tls::load(config.client_tls.as_ref().unwrap(), None).unwrap();
+            let problem = |listener| listener_status(&config, listener, &tls).problem;
+            assert_eq!(problem(TrustDomain::Clients).contains("lacks"), expected == 1, "{advertised:?}");
+            assert_eq!(problem(TrustDomain::Peers), "");
         }
     }
 

@@ -250,6 +250,8 @@ metrics! {
     authorities ("authorities"): Family<ListenerLabels, Gauge> = Family::default();
     /// When the first of a listener's revocation lists is due for its next update, in seconds since 1970. Absent without a list.
     revocation_list_expires_seconds ("revocation_list_expires_seconds"): Family<ListenerLabels, Gauge> = Family::default();
+    /// 1 if a listener has rejected its changed certificate files, or if its files show that its own certificate is invalid.
+    certificate_files_unusable ("certificate_files_unusable"): Family<ListenerLabels, Gauge> = Family::default();
     /// Failed TLS handshakes, by listener. The other end had no trusted certificate or was too slow.
     handshakes_refused_total ("handshakes_refused"): Family<ListenerLabels, Counter> = Family::default();
 
@@ -299,10 +301,10 @@ metrics! {
     /// Members that this node knows to write a backup, including members that are down. Voters know all of them.
     backup_nodes ("backup_nodes"): Gauge = Gauge::default();
     /// Last time at which the voters confirmed that everything is archived, in seconds since 1970; 0 if this node writes no
-    /// backup.
+    /// backup. Until the first success after a start, it is the time of that start.
     backup_newest_seconds ("backup_newest_seconds"): Gauge = Gauge::default();
     /// Last time at which the backup had all audit records that the central nodes had, in seconds since 1970; 0 if this node
-    /// writes no backup.
+    /// writes no backup. Until the first success after a start, it is the time of that start.
     backup_audit_newest_seconds ("backup_audit_newest_seconds"): Gauge = Gauge::default();
     /// Times that log entries were purged before they were archived. No point in time within such a gap can be restored.
     backup_gaps_total ("backup_gaps"): Counter = Counter::default();

@@ -269,13 +269,15 @@ impl Tls {
         Err(format!("{what} has expired: {}", expiries.remedy(expired.part)))
     }
 
-    /// Writes reminders to the log and the expiry times to the metrics.
+    /// Writes reminders to the log and the expiry times and the state of the files to the metrics.
     pub(super) fn remind(&self, reminder: &mut Reminder, circle: TrustDomain, metrics: &Metrics) {
         let (current, labels) = (self.current(), ListenerLabels { listener: circle.name() });
         let ends = current.expiries.ends();
         metrics.certificate_expires_seconds.get_or_create(&labels).set(ends.certificate);
         metrics.authority_expires_seconds.get_or_create(&labels).set(ends.authority);
         metrics.authorities.get_or_create(&labels).set(current.authorities);
+        let is_unusable = current.problem.is_some() || self.rejected_files().is_some();
+        metrics.certificate_files_unusable.get_or_create(&labels).set(u64::from(is_unusable));
         if let Some(list) = current.expiries.first(&[Part::RevocationList]) {
             metrics.revocation_list_expires_seconds.get_or_create(&labels).set(list.ends);
         } else {

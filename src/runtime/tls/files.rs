@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::NoServerSessionStorage;
 use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
 use tokio_rustls::rustls::version::{TLS12, TLS13};
@@ -87,15 +87,17 @@ pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
 pub(super) struct File {
     pub path: PathBuf,
     bytes: Vec<u8>,
+    /// True if the directory has no entry of this name, not even a dangling link.
+    is_absent: bool,
 }
 
 impl File {
     fn read(folder: &Path, name: &str) -> Result<Self, TlsError> {
         let path = locate(folder, name);
         match read(&path) {
-            Ok(bytes) => Ok(Self { path, bytes }),
+            Ok(bytes) => Ok(Self { path, bytes, is_absent: false }),
             Err(error) if error.kind() == io::ErrorKind::NotFound && name == REVOKED => {
-                Ok(Self { path, bytes: Vec::new() })
+                Ok(Self { is_absent: !path.is_symlink(), path, bytes: Vec::new() })
             }
             // The usual error recommends `dancu certs`, which did not create this directory.
             Err(error) if !path.ends_with(name) => Err(TlsError::Unusable {
@@ -115,6 +117,10 @@ impl File {
 
     fn certificates(&self) -> Result<Vec<CertificateDer<'static>>, TlsError> {
         certificates(&self.bytes).map_err(|why| self.unusable(why))
+    }
+
+    fn lists(&self) -> Result<Vec<CertificateRevocationListDer<'static>>, TlsError> {
+        revocation::parse(&self.bytes).map_err(|why| self.unusable(why))
     }
 }
 
@@ -162,7 +168,12 @@ impl Content {
         let certified = self.certified_key(certificates.clone(), &provider)?;
 
         let authorities = self.authority.certificates()?;
-        let lists = revocation::parse(&self.revoked.bytes).map_err(|why| self.revoked.unusable(why))?;
+        let lists = self.revoked.lists()?;
+        if lists.is_empty() && !self.revoked.is_absent && purpose.listener.is_some() {
+            return Err(self.revoked.unusable(
+                "it is empty, or a link to a missing file. Copy the CAs' revocation lists into it, or remove it if there are none",
+            ));
+        }
         let verifier = Verifier::new(&authorities, &lists, &provider).map_err(|part| match part {
             Unusable::Authority(why) => self.authority.unusable(why),
             Unusable::List(why) => self.revoked.unusable(why),
@@ -194,8 +205,20 @@ impl Content {
             holder,
             expiries,
             authorities: authorities.len() as u64,
+            problem: rejected.as_ref().map(ToString::to_string),
         };
         Ok((loaded, rejected))
+    }
+
+    /// Checks that these files do not readmit revoked certificates by dropping a list that is in use.
+    pub fn check_lists_are_kept(&self, in_use: &Self) -> Result<(), TlsError> {
+        let (before, after) = (in_use.revoked.lists()?, self.revoked.lists()?);
+        match revocation::lost(&before, &after, &self.authority.certificates()?) {
+            Some(name) => Err(self.revoked.unusable(format!(
+                "the revocation list of \"{name}\" is missing. Put it back, or restart the node if that CA is no longer in use"
+            ))),
+            None => Ok(()),
+        }
     }
 
     /// Loads the private key, and checks that it belongs to the first certificate.

@@ -40,6 +40,7 @@ mod profile;
 mod public;
 mod reasons;
 mod refusal;
+mod rejection;
 mod revocation;
 mod secured;
 mod signature;
@@ -79,6 +80,7 @@ use profile::Purpose;
 pub use public::PublicTls;
 use reasons::Reasons;
 pub use refusal::Refusal;
+use rejection::Rejection;
 use secured::PeerCertificate;
 pub use secured::{Secured, Shown};
 pub use signature::Signature;
@@ -113,6 +115,8 @@ pub struct Tls {
     current: RwLock<Arc<Loaded>>,
     /// Locked during a reload, so that an earlier reading cannot replace a later one.
     seen: Mutex<Seen>,
+    /// Separate from `seen`, so that the status never waits for the disk.
+    rejection: Mutex<Option<Rejection>>,
     /// The open connections: those accepted by a listener, and outgoing ones to other nodes.
     open: Mutex<Vec<Weak<PeerCertificate>>>,
 }
@@ -136,6 +140,8 @@ struct Loaded {
     expiries: Expiries,
     /// The number of trusted CAs.
     authorities: u64,
+    /// Why others reject the certificate.
+    problem: Option<String>,
 }
 
 impl std::fmt::Debug for Tls {
@@ -177,6 +183,7 @@ impl Tls {
             admits_tls_1_2: false,
             current: RwLock::new(Arc::new(loaded)),
             seen: Mutex::new(Seen { in_use: content, rejected: None }),
+            rejection: Mutex::default(),
             open: Mutex::default(),
         })
     }
@@ -206,14 +213,20 @@ impl Tls {
     /// # Errors
     /// As for [`Tls::load`]. The previous files stay in use, and the same unusable contents are reported only once.
     pub fn reload(&self) -> Result<bool, TlsError> {
+        self.reload_at(files::now())
+    }
+
+    fn reload_at(&self, now: u64) -> Result<bool, TlsError> {
         let mut seen = self.seen.lock();
-        let content = files::Content::read(&self.folder)?;
+        let note = |error: &TlsError| self.note_rejection(error, now);
+        let content = files::Content::read(&self.folder).inspect_err(note)?;
         if content == seen.in_use {
             seen.rejected = None;
+            *self.rejection.lock() = None;
             return Ok(false);
         }
         // Rejected contents are tried again, because a certificate that is not valid yet becomes valid without a change.
-        match self.load_changed(&content, &seen.in_use) {
+        match self.load_changed(&content, &seen.in_use).inspect_err(note) {
             Ok(loaded) => *self.current.write() = Arc::new(loaded),
             Err(_) if seen.rejected.as_ref() == Some(&content) => return Ok(false),
             Err(error) => {
@@ -222,6 +235,7 @@ impl Tls {
             }
         }
         *seen = Seen { in_use: content, rejected: None };
+        *self.rejection.lock() = None;
         self.verify_connections(u64::MAX, files::now());
         Ok(true)
     }
@@ -231,9 +245,12 @@ impl Tls {
     fn load_changed(&self, content: &files::Content, in_use: &files::Content) -> Result<Loaded, TlsError> {
         let (loaded, rejected) =
             content.load(Purpose { holder: Some(&self.holder), listener: self.listener })?;
+        if self.listener.is_some() {
+            content.check_lists_are_kept(in_use)?;
+        }
         match rejected {
             Some(error) if content.certificate != in_use.certificate => return Err(error),
-            Some(error) => tracing::warn!(%error, "others will reject the certificate in use"),
+            Some(error) => tracing::error!(%error, "others will reject the certificate in use"),
             None => {}
         }
         Ok(loaded)

@@ -116,7 +116,7 @@ pub(super) enum Unusable {
 }
 
 /// True if the list was signed by a different CA that has the same name, as shown by their key ids.
-fn is_from_other_ca_with_same_name(
+pub(super) fn is_from_other_ca_with_same_name(
     list: &CertificateRevocationListDer<'_>,
     authority: &CertificateDer<'_>,
 ) -> bool {
@@ -125,16 +125,21 @@ fn is_from_other_ca_with_same_name(
     else {
         return false;
     };
-    let signer = key_id(list.extensions(), |extension| match extension {
-        ParsedExtension::AuthorityKeyIdentifier(id) => id.key_identifier.as_ref().map(|id| id.0.to_vec()),
-        _ => None,
-    });
+    let signer = signer_id(&list);
     let own = key_id(authority.extensions(), |extension| match extension {
         ParsedExtension::SubjectKeyIdentifier(id) => Some(id.0.to_vec()),
         _ => None,
     });
     list.issuer().as_raw() == authority.subject().as_raw()
         && signer.is_some_and(|signer| own.is_some_and(|own| signer != own))
+}
+
+/// The id of the key that signed a list, if the list states it.
+pub(super) fn signer_id(list: &CertificateRevocationList<'_>) -> Option<Vec<u8>> {
+    key_id(list.extensions(), |extension| match extension {
+        ParsedExtension::AuthorityKeyIdentifier(id) => id.key_identifier.as_ref().map(|id| id.0.to_vec()),
+        _ => None,
+    })
 }
 
 fn key_id(

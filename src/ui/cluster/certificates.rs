@@ -1,4 +1,4 @@
-//! Reads the expiry times of a node's certificates from its status, and says what to do about them.
+//! Reads the expiry times and problems of a node's certificates from its status, and says what to do about them.
 
 use dancu_proto::cluster::{CertificateExpiry, CertificatePart, CertificateStatus, NodeStatus};
 use dancu_runtime::machine::now_ms;
@@ -18,7 +18,7 @@ const SOON_MS: u64 = 21 * DAY_MS;
 /// The command that checks new files from an existing PKI.
 const CHECK_FILES: &str = "runuser -u dancu -- dancu node --check --config /etc/dancu/node.toml";
 
-/// A certificate, CA or revocation list that has expired or will expire soon.
+/// A certificate, CA or revocation list that has expired or will expire soon, or a problem with the files.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Warning {
     /// What expires, when, and the remedy, in the reader's language. It does not mention the node.
@@ -48,6 +48,8 @@ pub fn status_json(node: &NodeStatus) -> Value {
             "ends": date(one.ends_ms / 1000),
             "authority_ends": date(one.authority_ends_ms / 1000),
             "external": one.external,
+            "rejected_files": one.rejected_files,
+            "problem": one.problem,
             "expiries": expiries(one).parts.into_iter().map(part).collect::<Value>(),
         })
     };
@@ -60,9 +62,25 @@ pub fn notices(node: &NodeStatus) -> Vec<Notice> {
     node.certificates.iter().flat_map(|one| expiries(one).notices(listener(one), now)).collect()
 }
 
-/// Like [`notices`], but in the reader's language, and with the urgency and a command.
+/// Describes the files that the node has rejected, and the certificates that others cannot use.
+pub fn problems(node: &NodeStatus) -> Vec<String> {
+    let mut problems = Vec::new();
+    for status in &node.certificates {
+        let setting = setting(status);
+        if !status.rejected_files.is_empty() {
+            problems.push(localize(m::CertificateFilesRejected { setting, reason: &status.rejected_files }));
+        }
+        if !status.problem.is_empty() {
+            problems.push(localize(m::CertificateFilesProblem { setting, reason: &status.problem }));
+        }
+    }
+    problems
+}
+
+/// The [`problems`] and [`notices`] in the reader's language, each with its urgency and a command.
 pub fn warnings(node: &NodeStatus, now_ms: u64) -> Vec<Warning> {
-    let mut warnings = Vec::new();
+    let urgent = |text| Warning { text, urgency: Urgency::Now, place: Place::Node, command: CHECK_FILES };
+    let mut warnings: Vec<_> = problems(node).into_iter().map(urgent).collect();
     for status in &node.certificates {
         let expiries = expiries(status);
         warnings.extend(expiries.due(now_ms / 1000).map(|one| warning(one, status, now_ms)));
@@ -79,7 +97,7 @@ fn warning(expiry: &Expiry, status: &CertificateStatus, now_ms: u64) -> Warning 
         _ => Urgency::Later,
     };
     let (date, is_for_peers) = (local_date(ends_ms), listener(status) == TrustDomain::Peers);
-    let setting = if is_for_peers { "peer_tls" } else { "client_tls" };
+    let setting = setting(status);
     let text = match (expiry.part, status.external) {
         (Part::Certificate, false) if is_for_peers => localize(m::AdvicePeerCertificate { date }),
         (Part::Certificate, false) => localize(m::AdviceClientCertificate { date }),
@@ -114,6 +132,11 @@ pub fn ends(node: &NodeStatus) -> impl Iterator<Item = (TrustDomain, Ends)> {
 
 fn listener(status: &CertificateStatus) -> TrustDomain {
     if status.listener == TrustDomain::Peers.name() { TrustDomain::Peers } else { TrustDomain::Clients }
+}
+
+/// The setting that names the listener's directory.
+fn setting(status: &CertificateStatus) -> &'static str {
+    if listener(status) == TrustDomain::Peers { "peer_tls" } else { "client_tls" }
 }
 
 fn summary(status: &CertificateStatus) -> Ends {

@@ -125,7 +125,7 @@ pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) 
         let trouble =
             Some(trouble).filter(|trouble| !trouble.is_empty()).into_iter().chain(stall).chain(backup);
         let notices = certificates::notices(node).into_iter().map(|notice| notice.to_string());
-        for what in trouble.chain(under_way(node)).chain(notices) {
+        for what in trouble.chain(certificates::problems(node)).chain(under_way(node)).chain(notices) {
             let line = folded(&format!("node {} {}: {what}", member.node_id, member.name));
             write!(text, "\n{line}").expect("a string takes it");
         }

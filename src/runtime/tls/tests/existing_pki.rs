@@ -222,7 +222,101 @@ async fn outdated_revocation_list_is_reported_and_still_applied() {
     meet(&a, &b, Some("a")).await.unwrap();
     meet(&a, &c, Some("a")).await.unwrap_err();
     assert_eq!(report(&(outdated + &pki.list("issuing", DAY))), (Some(pki.time(DAY)), Vec::new()));
-    assert_eq!(report(""), (None, Vec::new()));
+}
+
+/// The value of the metric about unusable files.
+fn unusable_metric(tls: &Tls) -> u64 {
+    let metrics = Metrics::new();
+    tls.remind(&mut Reminder::default(), TrustDomain::Peers, &metrics);
+    metrics.certificate_files_unusable.get_or_create(&ListenerLabels { listener: "peers" }).get()
+}
+
+#[tokio::test]
+async fn reload_never_loses_the_list_of_a_trusted_ca() {
+    let pki = Pki::new(EC_PKCS8);
+    let [a, c] = ["a", "c"].map(|name| peer(&pki, name, "issuing"));
+    pki.revoke("c", "issuing");
+    let (root, issuing, file) = (pki.list("root", DAY), pki.list("issuing", DAY), pki.at("a/revoked.pem"));
+    pki.openssl("crl -in list -outform DER -out list.der");
+    fs::write(&file, format!("A comment\r\n{root}{issuing}")).unwrap();
+    assert!(a.reload().unwrap());
+    for (content, words) in [
+        (Vec::new(), "it is empty"),
+        (b" \n".to_vec(), "it is empty"),
+        ([root.clone().into_bytes(), fs::read(pki.at("list.der")).unwrap()].concat(), "binary data"),
+        (format!("{}{issuing}", root.trim_end()).into_bytes(), "a line of its own"),
+    ] {
+        fs::write(&file, content).unwrap();
+        let error = a.reload().unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
+        assert_refused(&pki, TrustDomain::Peers, &[words]);
+    }
+    fs::write(&file, root).unwrap();
+    assert!(a.reload().unwrap_err().to_string().contains("list of \"CN=issuing\" is missing"));
+    fs::remove_file(&file).unwrap();
+    assert!(a.reload().unwrap_err().to_string().contains("is missing"));
+    symlink("nowhere", &file).unwrap();
+    assert!(a.reload().unwrap_err().to_string().contains("a link to a missing file"));
+    assert_refused(&pki, TrustDomain::Peers, &["a link to a missing file"]);
+    meet(&a, &c, Some("a")).await.unwrap_err();
+}
+
+#[test]
+fn list_of_a_replaced_ca_is_dropped_only_with_that_ca() {
+    let (folder, issuer) = certified(&["a", "b"]);
+    issuer.revoke(&Principal::node("b")).unwrap();
+    let (a, file) = (listener(&at(&folder, "a"), "a"), at(&folder, "a").join("authority.pem"));
+    let run = |step| Authority::replace(folder.path(), TrustDomain::Peers, step, (1000, 10)).unwrap();
+    for step in [authority::Step::Announce, authority::Step::Switch] {
+        run(step);
+        assert!(a.reload().unwrap());
+    }
+    let both = fs::read(&file).unwrap();
+    run(authority::Step::Finish);
+    let new = fs::read(&file).unwrap();
+    fs::write(&file, both).unwrap();
+    assert!(a.reload().unwrap_err().to_string().contains("is missing"));
+    fs::write(&file, new).unwrap();
+    assert!(a.reload().unwrap());
+}
+
+#[test]
+fn rejected_files_are_reported_once_they_outlast_a_copy() {
+    let (pki, grace) = (Pki::new(EC_PKCS8), rejection::GRACE_SECONDS);
+    let a = peer(&pki, "a", "issuing");
+    for (name, content) in [("ca.crt", Some("nothing")), ("tls.crt", Some("")), ("tls.key", None)] {
+        let file = pki.at("a").join(name);
+        let good = fs::read(&file).unwrap();
+        content.map_or_else(|| fs::remove_file(&file), |content| fs::write(&file, content)).unwrap();
+        for (now, expected) in [(0, false), (grace - 1, false), (grace, true), (grace + 1, true)] {
+            let _ = a.reload_at(now);
+            assert_eq!(a.rejected_files().map(|why| why.contains(name)), expected.then_some(true), "{name}");
+            assert_eq!(unusable_metric(&a), u64::from(expected), "{name}");
+        }
+        fs::write(&file, good).unwrap();
+        a.reload().unwrap();
+        assert_eq!((a.rejected_files(), unusable_metric(&a)), (None, 0));
+    }
+}
+
+#[test]
+fn own_certificate_that_others_reject_is_reported_until_it_is_replaced() {
+    let pki = Pki::new(EC_PKCS8);
+    let a = peer(&pki, "a", "issuing");
+    let problem = || {
+        assert!(a.reload().unwrap());
+        assert_eq!(unusable_metric(&a), u64::from(a.problem().is_some()));
+        a.problem()
+    };
+    pki.issue("other", "other", CA, YEAR);
+    pki.directory("a", &["a", "issuing"], &["other"]);
+    assert!(problem().unwrap().contains("its chain lacks"));
+    pki.directory("a", &["a", "issuing"], &["root"]);
+    pki.revoke("a", "issuing");
+    fs::write(pki.at("a/revoked.pem"), pki.list("issuing", DAY)).unwrap();
+    assert!(problem().unwrap().contains("is revoked in"));
+    peer(&pki, "a", "issuing");
+    assert_eq!(problem(), None);
 }
 
 /// Asserts that the node `a` refuses its directory with an error that has all these words.

@@ -293,3 +293,20 @@ fn certificate_that_is_about_to_expire_is_not_well() {
         }
     }
 }
+
+#[test]
+fn rejected_files_and_unusable_certificates_are_not_well() {
+    let ends_ms = now_ms() + 300 * 86_400_000;
+    let good = CertificateStatus { ends_ms, authority_ends_ms: ends_ms, ..CertificateStatus::default() };
+    for bad in [
+        CertificateStatus { rejected_files: "the reason".to_owned(), ..good.clone() },
+        CertificateStatus { problem: "the reason".to_owned(), ..good.clone() },
+    ] {
+        let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
+        cluster[2].certificates = vec![good.clone(), bad];
+        for Diagnosis { finding, text } in [Diagnosis::of(&cluster), Diagnosis::of_node(&cluster[2])] {
+            assert_eq!(finding, Finding::Trouble, "{text}");
+            assert!(text.starts_with("n3: ") && text.contains("the reason"), "{text}");
+        }
+    }
+}
