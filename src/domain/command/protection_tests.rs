@@ -5,9 +5,11 @@ use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    AnnulMerge, Birth, Death, ErrorReason, Gender, Grounds, HouseholdRole, Operation, PartialDate, Person,
-    PersonField as F, ProtectionKind, ResidenceKind, SetProtection, Write, WriteOutcome,
+    AnnulDeath, AnnulMarriage, AnnulMerge, Birth, Death, Divorce, ErrorReason, Gender, Grounds,
+    HouseholdRole, Marriage, Operation, PartialDate, Person, PersonField as F, ProtectionKind, ResidenceKind,
+    SetProtection, Write, WriteOutcome,
 };
+use dancu_testkit::fixtures::context;
 
 use super::event_tests::{TODAY, event, key, merge, of, run};
 use super::model::Register;
@@ -73,8 +75,11 @@ fn phones(uid: u64, numbers: &[&str]) -> Kind {
 }
 
 fn unmerge(duplicate: u64) -> Kind {
-    let grounds = Some(Grounds { reason: "a mistake".into(), legal_basis: "a decision".into() });
-    event(Life::AnnulMerge(AnnulMerge { duplicate: key(duplicate), grounds, ..AnnulMerge::default() }))
+    event(Life::AnnulMerge(AnnulMerge {
+        duplicate: key(duplicate),
+        grounds: grounds(),
+        ..AnnulMerge::default()
+    }))
 }
 
 #[test]
@@ -284,4 +289,70 @@ fn seal_hides_earlier_versions_but_never_an_imported_record() {
     let mut other = register([], &[], &[]);
     let (uid, revision, _) = applied(&run(&mut other, kind(create(exported))));
     assert!(veil(&other, uid).is_drawn() && !veil(&other, uid).seals(revision));
+}
+
+/// A man (1) who married a woman (2), and a stranger (3). The woman's past is sealed after the `later` events.
+fn sealed_wife(later: Option<Life>) -> Register {
+    let people = [of(Gender::Male, 1980), of(Gender::Female, 1982), of(Gender::Female, 1984)];
+    let mut r = register(people, &[], &[]);
+    for life in std::iter::once(marries(2, TODAY)).chain(later) {
+        applied(&run(&mut r, event(life)));
+    }
+    applied(&run(&mut r, Kind::SetProtection(order(2, ProtectionKind::Past))));
+    r
+}
+
+fn marries(wife: u64, on: PartialDate) -> Life {
+    Life::Marriage(Marriage { one: key(1), other: key(wife), unregistered: None, on: Some(on) })
+}
+
+fn divorce() -> Life {
+    Life::Divorce(Divorce { one: key(1), other: key(2), on: Some(TODAY) })
+}
+
+fn grounds() -> Option<Grounds> {
+    Some(Grounds { reason: "a mistake".into(), legal_basis: "a decision".into() })
+}
+
+#[test]
+fn sealed_marriage_is_annulled_only_with_the_right() {
+    let annul = |one, other| {
+        event(Life::AnnulMarriage(AnnulMarriage { one: key(one), other: key(other), grounds: grounds() }))
+    };
+    for later in [Some(divorce()), None] {
+        let mut r = sealed_wife(later);
+        let of_stranger = send(&mut r, annul(1, 3));
+        assert_eq!(refused(&of_stranger), (ErrorReason::EventConflict, "annul_marriage.other"));
+        for (one, other) in [(1, 2), (2, 1)] {
+            assert_eq!(send(&mut r, annul(one, other)).rejection(), of_stranger.rejection());
+        }
+        let (_, revision, _) = applied(&run(&mut r, annul(1, 2)));
+        assert_eq!([1, 2].map(|uid| record(&r, uid).record_revision), [revision; 2]);
+    }
+}
+
+#[test]
+fn warning_of_an_ended_marriage_does_not_identify_a_sealed_spouse() {
+    let [of_wife, of_stranger] = [2, 3].map(|uid| {
+        let earlier = PartialDate { year: TODAY.year - 1, ..TODAY };
+        let op = Some(Op::Write(Write { write: Some(event(marries(uid, earlier))) }));
+        let unconfirmed = Command { context: Some(context()), op, licensed: true, ..Command::default() };
+        let r = sealed_wife(Some(divorce()));
+        let Ok(decision) = decide(&r, r.counters, &unconfirmed);
+        let Some(reply::Reply::Write(outcome)) = decision.reply.reply else { panic!("no outcome") };
+        outcome
+    });
+    assert_eq!(refused(&of_stranger).0, ErrorReason::Doubtful);
+    assert_eq!(of_wife.rejection(), of_stranger.rejection());
+}
+
+#[test]
+fn annulled_death_restores_a_sealed_marriage_only_with_the_right() {
+    for (is_by_agency, links) in [(true, 0), (false, 1)] {
+        let mut r = sealed_wife(Some(Life::Death(Death { person: key(1), on: Some(TODAY), missing: false })));
+        let annul = AnnulDeath { person: key(1), grounds: grounds(), ..AnnulDeath::default() };
+        let annul = event(Life::AnnulDeath(annul));
+        applied(&if is_by_agency { send(&mut r, annul) } else { run(&mut r, annul) });
+        assert_eq!([1, 2].map(|uid| record(&r, uid).relations.len()), [links; 2]);
+    }
 }

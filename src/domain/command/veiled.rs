@@ -58,6 +58,35 @@ impl<'a, V: View> Veiled<'a, V> {
         Ok(self.stored.person(uid)?.and_then(|row| row.person.clone()).unwrap_or_default())
     }
 
+    /// The stored record that a uid leads to, after any merges.
+    fn surviving_record(&self, uid: u64) -> Result<Person, V::Error> {
+        let mut survivor = self.stored_record(uid)?;
+        while survivor.merged_into != 0 {
+            survivor = self.stored_record(survivor.merged_into)?;
+        }
+        Ok(survivor)
+    }
+
+    /// An earlier version without its links to former relatives whose seal covers it.
+    fn without_sealed_links(&self, mut row: Arc<PersonRow>) -> Result<Arc<PersonRow>, V::Error> {
+        let Some(version) = row.person.as_ref().filter(|_| !self.sees_through) else { return Ok(row) };
+        let (current, mut hidden) = (self.surviving_record(version.uid)?, Vec::new());
+        let is_kept = |uid: u64| current.relations.iter().any(|kept| kept.person_uid == uid);
+        for uid in version.relations.iter().map(|it| it.person_uid).filter(|uid| *uid != 0 && !is_kept(*uid))
+        {
+            let relative = self.surviving_record(uid)?;
+            if !is_kept(relative.uid) && Veil::of(&relative, &self.today()).seals(version.record_revision) {
+                hidden.push(uid);
+            }
+        }
+        if !hidden.is_empty()
+            && let Some(version) = &mut Arc::make_mut(&mut row).person
+        {
+            version.relations.retain(|it| !hidden.contains(&it.person_uid));
+        }
+        Ok(row)
+    }
+
     /// The veil over a current row; `None` if the writer gets all versions of the record as they are.
     fn veil(&self, current: &PersonRow) -> Result<Option<Veil>, V::Error> {
         let Some(person) = &current.person else { return Ok(None) };
@@ -69,10 +98,7 @@ impl<'a, V: View> Veiled<'a, V> {
         if person.merged_into == 0 {
             return Ok(is_marked.then(|| Veil::of(person, &self.today())));
         }
-        let mut survivor = self.stored_record(person.merged_into)?;
-        while survivor.merged_into != 0 {
-            survivor = self.stored_record(survivor.merged_into)?;
-        }
+        let survivor = self.surviving_record(person.merged_into)?;
         let is_marked = is_marked || !survivor.protections.is_empty();
         self.has_met_protection.set(self.has_met_protection.get() || is_marked);
         Ok(is_marked.then(|| Veil::of(&survivor, &self.today())))
@@ -336,6 +362,7 @@ impl<V: View> View for Veiled<'_, V> {
 
     fn version_before(&self, uid: u64, revision: u64) -> Result<Option<Arc<PersonRow>>, V::Error> {
         let Some(row) = self.stored.version_before(uid, revision)? else { return Ok(None) };
+        let row = self.without_sealed_links(row)?;
         let current = self.stored.person(uid)?.unwrap_or_default();
         Ok(match self.veil(&current)? {
             Some(veil) => (!veil.seals(revision_of(&row))).then(|| without_hidden(row, veil)),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use dancu_proto::registry::{AnnulledKind, Annulment, MaritalStatus, Person, RelatedPerson, RelationKind};
 use dancu_proto::store::PersonRow;
 
-use super::super::links::relation;
+use super::super::links::{linked, relation};
 use super::super::{Step, View, revision_of};
 use crate::command::Stop;
 
@@ -77,6 +77,16 @@ pub(in super::super) fn latest_version<V: View>(
     fits: impl Fn(&Person) -> bool,
 ) -> Step<V, Option<Person>> {
     Ok(change(view, uid, |before, _| fits(before))?.map(|change| change.before))
+}
+
+/// Whether the oldest version that the writer may see already has a link to this spouse, as after a seal during the marriage.
+pub(super) fn begins_married<V: View>(view: &V, uid: u64, spouse: u64) -> Step<V, bool> {
+    let (mut cursor, mut first) = (VersionCursor::of(view, uid), None);
+    while let Some(row) = cursor.older()? {
+        first = row.person.as_ref().and_then(|person| linked(person, RelationKind::Spouse));
+    }
+    let Some(first) = first else { return Ok(false) };
+    Ok(resolve_merges(view, first)? == spouse)
 }
 
 /// The record just before a revision.

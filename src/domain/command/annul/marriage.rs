@@ -7,7 +7,7 @@ use super::super::drafts::Drafts;
 use super::super::links::{is_link, linked, relation, remove};
 use super::super::{Step, Stop, View, household, is_stated_spouse};
 use super::annulment;
-use super::history::{Change, Wedding, change, wedding};
+use super::history::{Change, Wedding, begins_married, change, wedding};
 use crate::level::STANDING;
 
 const ONE: &str = "annul_marriage.one";
@@ -32,6 +32,14 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         return Ok(());
     }
     let theirs = if other == 0 { None } else { recorded(people, other, one)? };
+    // Without the wedding in the spouse's history, the annulment would change only one of the two records.
+    if theirs.is_none()
+        && other != 0
+        && people.stamp.counters.level >= STANDING
+        && begins_married(people.view, other, one)?
+    {
+        return Stop::rejected(ErrorReason::EventConflict, OTHER, api::ANNUL_MARRIAGE_NOT_RECORDED);
+    }
     // If one spouse acquired the marriage through a merge, the two histories record it at different revisions. Use the later
     // revision, which is in both histories.
     let revision = theirs.as_ref().map_or(0, |theirs| theirs.revision).max(mine.revision);
