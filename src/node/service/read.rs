@@ -340,6 +340,14 @@ impl LicensedView {
         self.records().merged_into(person).map_err(|error| self.failed(&error))
     }
 
+    /// Returns the uid of the record into which this record was merged directly, if it is merged.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn merge_target(&self, uid: u64) -> Result<Option<u64>, Status> {
+        self.records().merge_target(uid).map_err(|error| self.failed(&error))
+    }
+
     /// True if exactly one person has this alias. It does not reveal who.
     ///
     /// # Errors

@@ -66,5 +66,6 @@ mod tests {
         let between = format!("between {} and {}", time::local(4000), time::local(9000));
         assert!(first.contains(&format!("node 1 (central-1), node 2 {between}; at least 5 ")), "{first}");
         assert!(second.contains("may lack records of node 4 before"), "{second}");
+        assert!(first.contains("former uid") && second.contains("former uid"));
     }
 }

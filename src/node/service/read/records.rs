@@ -312,6 +312,11 @@ impl Records {
         self.state.merged_into(person)
     }
 
+    pub fn merge_target(&self, uid: u64) -> Result<Option<u64>, ReadError> {
+        let person = self.state.person(uid)?.and_then(|row| row.person);
+        Ok(person.map(|person| person.merged_into).filter(|target| *target != 0))
+    }
+
     pub fn handed_on(&self, alias: &Alias, holder: u64) -> Result<u64, ReadError> {
         self.state.handed_on(alias, holder)
     }

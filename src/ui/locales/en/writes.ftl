@@ -15,8 +15,8 @@ write-through-protection = saw through a protection
 
 writes-lagging = only the first { $count } of { $known } write requests were searched
 writes-unconfirmed = the latest writes may be missing: this node did not reach a quorum
-writes-not-recorded = writes are not included: the audit trail records them from cluster version 4 on
-writes-recorded-after = writes up to revision { $revision } may be missing: the audit trail has no record of an offline load, of writes before cluster version 4, or of writes past its retention period
+writes-not-recorded = writes are not included: the audit trail records them from cluster version 4 on. If a merge has no record, the accesses to the duplicate may be listed only under the duplicate's uid
+writes-recorded-after = writes up to revision { $revision } may be missing: the audit trail has no record of an offline load, of writes before cluster version 4, or of writes past its retention period. If a merge has no record, the accesses to the duplicate may be listed only under the duplicate's uid
 
 ## Kinds of write
 

@@ -15,8 +15,8 @@ write-through-protection = đã xem thông tin được bảo vệ
 
 writes-lagging = chỉ tìm trong { $count } trên tổng số { $known } yêu cầu ghi
 writes-unconfirmed = có thể thiếu những lượt ghi mới nhất: nút này không liên lạc được với đa số các nút
-writes-not-recorded = không bao gồm các lượt ghi: nhật ký chỉ lưu các lượt ghi từ phiên bản cụm 4
-writes-recorded-after = có thể thiếu các lượt ghi đến phiên bản dữ liệu { $revision }: nhật ký không có dữ liệu nạp ngoại tuyến, các lượt ghi trước phiên bản cụm 4 và các lượt ghi đã quá thời hạn lưu giữ
+writes-not-recorded = không bao gồm các lượt ghi: nhật ký chỉ lưu các lượt ghi từ phiên bản cụm 4. Nếu nhật ký không lưu một lượt gộp hồ sơ, các lượt truy cập hồ sơ trùng có thể chỉ được liệt kê theo uid của hồ sơ trùng
+writes-recorded-after = có thể thiếu các lượt ghi đến phiên bản dữ liệu { $revision }: nhật ký không có dữ liệu nạp ngoại tuyến, các lượt ghi trước phiên bản cụm 4 và các lượt ghi đã quá thời hạn lưu giữ. Nếu nhật ký không lưu một lượt gộp hồ sơ, các lượt truy cập hồ sơ trùng có thể chỉ được liệt kê theo uid của hồ sơ trùng
 
 ## Kinds of write
 

@@ -11,7 +11,9 @@ use dancu_proto::registry::{
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
-use super::history::{fetch_all_logs, limit, limit_to, mark_undone, place, read, records_of, token};
+use super::history::{
+    fetch_all_logs, limit, limit_to, mark_undone, place, read, records_of, token, with_duplicates,
+};
 use super::read_log_blocking;
 use crate::audit::archive::RecordPosition;
 use crate::audit::{Audit, AuditError};
@@ -33,6 +35,7 @@ pub async fn to_person(
     let veil = uids.last().map_or(Ok(Veil::default()), |uid| view.veil(*uid))?;
     let asker = view.licence().agency().map(|agency| agency.agency_id.clone());
     let (audit, coverage) = fetch_all_logs(call).await?;
+    let uids = with_duplicates(&audit, &view, uids).await?;
     let (max_bytes, now_ms) = (call.max_message_bytes() / 2, now_ms());
     let is_told = move |access: &AccessRecord| {
         may_be_disclosed(access, now_ms) && !is_veiled(access, veil, asker.as_deref())

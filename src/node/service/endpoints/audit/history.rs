@@ -1,6 +1,7 @@
 //! AccessHistory and Query, which search the audit records of all nodes. Each voter keeps an index of these records, and both
 //! methods use that index.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dancu_messages::api;
@@ -8,7 +9,7 @@ use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AccessHistoryRequest, AccessHistoryResponse, AccessRecord, LogCoverage, PersonKey, QueryAccessesRequest,
-    QueryAccessesResponse,
+    QueryAccessesResponse, WriteKind,
 };
 use prost::Message;
 use tonic::{Code, Status};
@@ -50,7 +51,10 @@ pub async fn of_person(
         (Err(why), Some(Key::PersonUid(uid))) if why.code() == Code::NotFound => (vec![*uid], Some(why)),
         (uids, _) => (uids?, None),
     };
+    // This call returns nothing of the person's record, so it does not see through a protection.
+    call.access_record.record().persons.iter_mut().for_each(|person| person.through_protection = false);
     let (audit, coverage) = fetch_all_logs(call).await?;
+    let uids = with_duplicates(&audit, &view, uids).await?;
     let max_bytes = call.max_message_bytes() / 2;
     let page = read_log_blocking(move || {
         let places = audit.archive().index()?.of_persons(&uids, after, limit + 1)?;
@@ -66,7 +70,8 @@ pub async fn of_person(
     Ok(AccessHistoryResponse { accesses: page.accesses, next_page: token(page.last).into(), coverage })
 }
 
-/// Returns all uids of a person: that of the record for `key`, and those of the records that were merged into it.
+/// Returns the uids of the merged records from which a person took over a number, followed by the uid of the record for `key`.
+/// [`with_duplicates`] finds the other merged records.
 pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64>, Status> {
     let person = match key.key {
         // A uid identifies one record, even if that record has been merged.
@@ -76,6 +81,44 @@ pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64
     let mut uids = view.merged_into(&person)?;
     uids.push(person.uid);
     Ok(uids)
+}
+
+/// Adds the records that were merged into any of `uids`, directly or through another record. The write log names the candidates.
+/// The view decides, because a merge may have been annulled, or undone by a restore.
+pub(super) async fn with_duplicates(
+    audit: &Arc<Audit>,
+    view: &LicensedView,
+    mut uids: Vec<u64>,
+) -> Result<Vec<u64>, Status> {
+    let mut searched = 0;
+    while searched < uids.len() {
+        let (audit, unsearched) = (Arc::clone(audit), uids[searched..].to_vec());
+        searched = uids.len();
+        let candidates = read_log_blocking(move || named_in_merges(&audit, &unsearched)).await?;
+        for uid in candidates {
+            if !uids.contains(&uid) && view.merge_target(uid)?.is_some_and(|target| uids.contains(&target)) {
+                uids.push(uid);
+            }
+        }
+    }
+    Ok(uids)
+}
+
+/// Returns the people whom merges changed, in all write requests that name any of `uids`.
+fn named_in_merges(audit: &Audit, uids: &[u64]) -> Result<BTreeSet<u64>, AuditError> {
+    let (mut named, mut after) = (BTreeSet::new(), None);
+    loop {
+        let mut places = audit.archive().index()?.of_persons(uids, after, MAX_SEARCHED)?;
+        let Some(last) = places.last().copied() else { return Ok(named) };
+        after = Some(last);
+        places.retain(|place| place.node_id == WRITE_LOG);
+        let writes = read(audit, &places, MAX_SEARCHED, (usize::MAX, usize::MAX), |_| true)?.accesses;
+        for person in writes.iter().flat_map(|access| &access.persons) {
+            if person.write.as_ref().is_some_and(|write| write.kind() == WriteKind::Merge) {
+                named.insert(person.uid);
+            }
+        }
+    }
 }
 
 /// Marks the writes that a restore has undone.

@@ -1,10 +1,12 @@
 //! Tests what agencies with and without the right get of protected people. `search/protected.rs` searches for leaks.
 
+use dancu_proto::registry::audit_client::AuditClient;
 use dancu_proto::registry::change_feed_client::ChangeFeedClient;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    Address, Adoption, Birth, Feed, FeedCursor, FeedItem, FollowRequest, Move, Mover, ProtectionKind,
-    PutFeedRequest, ResidenceKind, SetProtection, UnitEdition, feed_item,
+    AccessHistoryRequest, AccessRecord, Address, Adoption, AnnulMerge, Birth, DiscloseAccessesRequest, Feed,
+    FeedCursor, FeedItem, FollowRequest, Grounds, MergePersons, Move, Mover, ProtectionKind, PutFeedRequest,
+    ResidenceKind, SetProtection, UnitEdition, feed_item,
 };
 
 use super::*;
@@ -105,6 +107,56 @@ async fn only_the_right_sees_through_a_protection_and_each_such_access_is_marked
     permit(&server, &[], &[Operation::SeeProtected]).await;
     read(&agency, 1, 0).await.unwrap();
     assert!(!is_marked(&server));
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn access_history_does_not_see_through_a_protection() {
+    let (server, _agency) = registry().await;
+    commit(&server, "COURT", vec![order(1, ProtectionKind::Whereabouts)]).await;
+    let request = AccessHistoryRequest { key: by_uid(1), ..Default::default() };
+    AuditClient::new(server.channel.clone()).access_history(request).await.unwrap();
+    let query = server.accesses().into_iter().rfind(|access| access.method.ends_with("/AccessHistory"));
+    assert!(!query.unwrap().persons[0].through_protection);
+    server.shutdown().await;
+}
+
+/// The records whose creation is in the history of person 1, in ascending order. The disclosure must have the same ones.
+async fn created_records(server: &Server) -> Vec<u64> {
+    let created = |accesses: Vec<AccessRecord>| {
+        let creations = accesses.into_iter().filter(|access| access.method.ends_with("/CreatePerson"));
+        let mut uids: Vec<u64> = creations.flat_map(|access| access.persons).map(|seen| seen.uid).collect();
+        uids.sort_unstable();
+        uids
+    };
+    let mut trail = AuditClient::new(server.channel.clone());
+    let request = AccessHistoryRequest { key: by_uid(1), ..Default::default() };
+    let history = created(trail.access_history(request).await.unwrap().into_inner().accesses);
+    let request = DiscloseAccessesRequest { key: by_uid(1), ..Default::default() };
+    let disclosed = trail.disclose_accesses(request).await.unwrap().into_inner().accesses;
+    assert_eq!(created(disclosed.into_iter().filter_map(|of| of.access).collect()), history);
+    history
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn accesses_to_duplicates_without_numbers_follow_merges_and_annulments() {
+    let server = Server::ready(LimitsConfig::default()).await;
+    server.create("w-1", person(1)).await.unwrap();
+    for serial in [2, 3] {
+        let person = Some(Person { personal_id: String::new(), ..person(serial) });
+        let create = Some(CreatePerson { person, ..CreatePerson::default() });
+        server.registry().create_person(CreatePersonRequest { context: fresh(), create }).await.unwrap();
+    }
+    for (survivor, duplicate, expected) in [(2, 3, vec![1]), (1, 2, vec![1, 2, 3])] {
+        let merge = MergePersons { survivor: by_uid(survivor), duplicate: by_uid(duplicate) };
+        commit(&server, "G01", vec![Kind::Merge(merge)]).await;
+        assert_eq!(created_records(&server).await, expected);
+    }
+    let grounds = Some(Grounds { reason: "two people".into(), legal_basis: "a decision".into() });
+    let annul = Life::AnnulMerge(AnnulMerge { duplicate: by_uid(2), grounds, ..AnnulMerge::default() });
+    let event = Some(Event { event: Some(annul), source: None });
+    server.registry().commit_event(CommitEventRequest { context: fresh(), event }).await.unwrap();
+    assert_eq!(created_records(&server).await, [1]);
     server.shutdown().await;
 }
 
