@@ -4,7 +4,8 @@
 //! If a divorce is rejected because the two people are not spouses, the sender learns about their marriages. An agency must not
 //! learn more from a rejection than it could by reading, so what it receives depends on its permissions:
 //!
-//! * If the agency may read all fields on which the rejection can depend, it receives the real reason.
+//! * If the agency may read all fields on which the rejection can depend, it receives the real reason. It may read no field of a
+//!   person outside its provinces, even though it may record that person's move into them.
 //! * Otherwise, it receives a *public reason* if one applies. These are the reasons that any sender may learn: the request is
 //!   invalid, the person is unknown, an identifying number is already taken, or the record has a newer version.
 //! * If no public reason applies, the agency receives a generic message. The rejection is then charged to the agency's *guess
@@ -122,20 +123,25 @@ pub fn disclose<D: Directory>(
 ) -> Result<Disclosed, D::Error> {
     let mut disclosed = Disclosed { outcomes, ..Disclosed::default() };
     let is_refused = disclosed.outcomes.iter().any(|outcome| outcome.rejection().is_some());
-    let knows_all = attempt.writes.iter().all(|write| licence.may_know_why(write));
-    if attempt.all_or_nothing && is_refused && !knows_all {
-        disclose_batch(directory, licence, attempt, &mut disclosed)?;
-        return Ok(disclosed);
+    if attempt.all_or_nothing && is_refused {
+        for write in &attempt.writes {
+            if !licence.may_know_why(write) || names_outsider(directory, licence, write)? {
+                disclose_batch(directory, licence, attempt, write, &mut disclosed)?;
+                return Ok(disclosed);
+            }
+        }
     }
     for (i, write) in attempt.writes.iter().enumerate() {
+        let is_outside = names_outsider(directory, licence, write)?;
+        let may_know_why = licence.may_know_why(write) && !is_outside;
         let why = match disclosed.outcomes.get_mut(i).and_then(|outcome| outcome.outcome.as_mut()) {
             Some(Outcome::Rejected(why)) => &*why,
             Some(Outcome::Written(written)) => {
-                if !licence.may_know_why(write) {
+                if !may_know_why {
                     written.unusual.clear();
                 }
                 // "Unchanged" reveals that the record already has the written content.
-                if !written.changed && licence.may_read_whole().is_err() {
+                if !written.changed && (is_outside || licence.may_read_whole().is_err()) {
                     disclosed.people.insert(written.person_uid);
                 }
                 continue;
@@ -148,14 +154,13 @@ pub fn disclose<D: Directory>(
         let explained = explain(directory, licence, attempt, write, Some(why))?;
         disclosed.people.extend(explained.people.iter().chain(&explained.recorded));
         let changed = changed_since(why).filter(|field| licence.may_read(&[*field], "").is_err());
-        let knows_why = licence.may_know_why(write) && changed.is_none();
+        let knows_why = may_know_why && changed.is_none();
         let compares = explained.compares && licence.may_read_whole().is_err();
         if compares || (!knows_why && explained.reason.is_none()) {
             disclosed.guesses.push((i, explained.people));
         }
         if !knows_why {
-            let fields =
-                if licence.may_know_why(write) { changed.as_slice() } else { rejection_fields(write) };
+            let fields = if may_know_why { changed.as_slice() } else { rejection_fields(write) };
             disclosed.outcomes[i] = explained.reason.unwrap_or_else(|| generic_rejection(fields)).into();
         }
     }
@@ -179,10 +184,11 @@ pub fn disclose_check<D: Directory>(
         disclosed
             .people
             .extend(people.iter().copied().chain((!written.changed).then_some(written.person_uid)));
-        if licence.may_read_whole().is_err() {
+        let is_outside = names_outsider(directory, licence, write)?;
+        if is_outside || licence.may_read_whole().is_err() {
             written.changed = true;
         }
-        if attempt.is_guess(write, licence) {
+        if is_outside || attempt.is_guess(write, licence) {
             disclosed.guesses.push((i, people));
         }
     }
@@ -190,11 +196,12 @@ pub fn disclose_check<D: Directory>(
 }
 
 /// Computes the outcomes of a rejected all-or-nothing batch. Identifying the write that failed would reveal that the earlier
-/// ones passed.
+/// ones passed. `secret` is a write whose reason the writer may not learn.
 fn disclose_batch<D: Directory>(
     directory: &D,
     licence: &Licence,
     attempt: &Attempt,
+    secret: &Write,
     disclosed: &mut Disclosed,
 ) -> Result<(), D::Error> {
     let mut open = None;
@@ -209,7 +216,7 @@ fn disclose_batch<D: Directory>(
     if let Some((culprit, reason)) = open {
         disclosed.guesses.clear();
         disclosed.outcomes = WriteOutcome::aborted(attempt.writes.len(), culprit, reason);
-    } else if let Some(secret) = attempt.writes.iter().find(|write| !licence.may_know_why(write)) {
+    } else {
         disclosed.outcomes = vec![generic_rejection(rejection_fields(secret)).into(); attempt.writes.len()];
     }
     Ok(())
@@ -321,6 +328,27 @@ fn moves_in(write: &Write, licence: &Licence) -> bool {
     let Some(Kind::Event(event)) = &write.write else { return false };
     let Some(Life::Move(change)) = &event.event else { return false };
     change.to.as_ref().is_some_and(|to| licence.covers_address(to))
+}
+
+/// Whether a write moves in a person who lives outside the writer's provinces. The writer may read nothing about that person, so
+/// the outcome of the write is a guess, whichever fields the writer's policies permit.
+///
+/// # Errors
+/// Any read error of `directory`.
+pub fn names_outsider<D: Directory>(
+    directory: &D,
+    licence: &Licence,
+    write: &Write,
+) -> Result<bool, D::Error> {
+    if !licence.is_of_provinces() || !moves_in(write, licence) {
+        return Ok(false);
+    }
+    for (field, key) in named(write) {
+        if directory.find(&key, &field, false)?.is_err() && directory.find(&key, &field, true)?.is_ok() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// The people that a write refers to, as pairs of request field and key.
@@ -465,7 +493,7 @@ impl Licence {
 }
 
 impl Attempt {
-    /// Whether the outcome of a write can reveal something that the agency may not read.
+    /// Whether the outcome of a write can reveal a field that the agency may not read. See also [`names_outsider`].
     pub fn is_guess(&self, write: &Write, licence: &Licence) -> bool {
         !licence.may_know_why(write) || (self.seen_revision != 0 && licence.may_read_whole().is_err())
     }

@@ -14,7 +14,9 @@
 use std::sync::Arc;
 
 use dancu_domain::policy::budget::digest_of_write;
-use dancu_domain::policy::refusal::{Attempt, Directory as _, Disclosed, disclose, disclose_check, named};
+use dancu_domain::policy::refusal::{
+    Attempt, Directory as _, Disclosed, disclose, disclose_check, named, names_outsider,
+};
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{Atomicity, Rejection, RequestContext, WriteOutcome};
 use dancu_proto::store::command::Op;
@@ -104,9 +106,14 @@ impl Call {
         else {
             return Ok(());
         };
-        let hidden = asked.attempt.writes.iter();
-        let hidden = hidden.filter(|write| asked.attempt.is_guess(write, view.licence()));
-        for (field, key) in hidden.flat_map(named) {
+        let mut guessed = Vec::new();
+        for write in &asked.attempt.writes {
+            if asked.attempt.is_guess(write, view.licence()) || names_outsider(&view, view.licence(), write)?
+            {
+                guessed.extend(named(write));
+            }
+        }
+        for (field, key) in guessed {
             if let Ok((uid, _)) = view.find(&key, &field, true)?
                 && let Err(refused) = view.has_guesses_left(uid)?
             {

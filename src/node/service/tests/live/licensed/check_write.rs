@@ -1,6 +1,9 @@
 //! Tests that checking a write is no cheaper a way to learn about a person than making it.
 
+use dancu_proto::registry::{Move, Mover, ResidenceKind};
+
 use super::super::check_write::{checking, death};
+use super::protection::address;
 use super::*;
 
 impl Licensed {
@@ -79,5 +82,55 @@ async fn check_needs_the_permission_and_does_not_compare_unreadable_fields() {
         assert_eq!(agency.checked(write::Write::Patch(patch.into())).await, Ok(true), "{phone}");
         assert_eq!(server.accesses().pop().unwrap().persons.len(), 1);
     }
+    server.shutdown().await;
+}
+
+/// A permanent move of person `uid` to province 24.
+fn moves_in(uid: u64, year: u32) -> write::Write {
+    let change = Move {
+        movers: vec![Mover { person: by_uid(uid), household_role: 0 }],
+        to: address("24"),
+        kind: ResidenceKind::Permanent.into(),
+        since: Some(PartialDate { year, month: 6, day: 1 }),
+        ..Move::default()
+    };
+    write::Write::Event(Event { event: Some(Life::Move(change)), source: None }.into())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn moves_cannot_search_for_the_birth_date_of_a_person_in_another_province() {
+    let server = Server::ready(LimitsConfig::default()).await;
+    server.create("w-1", Person { permanent_residence: address("01"), ..person(1) }).await.unwrap();
+    server.create("w-2", Person { permanent_residence: address("24"), ..person(2) }).await.unwrap();
+    let read = (1..64).filter(|number| PersonField::try_from(*number).is_ok()).collect();
+    let policy = AccessPolicy { read, operations: vec![Operation::Move.into()], sensitive: true, ..narrow() };
+    server.put(policy, Agency { provinces: vec!["24".into()], guesses_per_person: 3, ..agency() }).await;
+    let police = server.licensed().await;
+    let client = || PopulationRegistryClient::new(police.channel.clone());
+
+    // The agency learns the reason for its own resident, and spends no budget.
+    for year in 1970..1975 {
+        let told = client().check_write(checking(&format!("c-{year}"), moves_in(2, year))).await.unwrap_err();
+        assert!(reported_as(&told).1.ends_with("since"), "{told:?}");
+    }
+
+    // An accepted check, a rejected check and a rejected batch each cost one guess.
+    let mut confirmed = checking("c-1", moves_in(1, 2020));
+    confirmed.context = fresh();
+    assert!(client().check_write(confirmed).await.unwrap().into_inner().changed);
+    let hidden = client().check_write(checking("c-2", moves_in(1, 1980))).await.unwrap_err();
+    assert!(hidden.message().contains("birth_date") && reported_as(&hidden).1.is_empty(), "{hidden:?}");
+    let batch = |year: u32| CommitBatchRequest {
+        context: fresh(),
+        writes: vec![Write { write: Some(moves_in(1, year)) }],
+        atomicity: Atomicity::AllOrNothing.into(),
+    };
+    let outcomes = client().commit_batch(batch(1981)).await.unwrap().into_inner().outcomes;
+    let why = outcomes[0].rejection().unwrap();
+    assert_eq!((why.reason(), why.field.as_str()), (ErrorReason::EventConflict, ""));
+
+    assert_eq!(police.checked(moves_in(1, 2010)).await, Err("GUESS_BUDGET".into()));
+    let blocked = client().commit_batch(batch(2010)).await.unwrap_err();
+    assert_eq!(reported_as(&blocked).0, "GUESS_BUDGET");
     server.shutdown().await;
 }
