@@ -6,10 +6,12 @@ use super::*;
 use crate::m;
 
 /// Messages for programmers that quote constants of the protocol, such as `AS_OF` or the units of a gRPC timeout.
-const QUOTING_CONSTANTS: [&str; 11] = [
+const QUOTING_CONSTANTS: [&str; 13] = [
     "count-published-only-by-month",
     "gateway-not-listed",
     "json-other-dialect",
+    "officer-mismatch",
+    "protection-kind-values",
     "read-revision-not-applicable",
     "read-revision-required",
     "read-staleness-not-applicable",

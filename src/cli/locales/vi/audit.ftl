@@ -6,7 +6,7 @@ audit-needs-keyring = nhật ký truy cập trong { $path } đã được mã h�
 ## dancu audit find
 
 audit-filter-unknown = nút này chạy bản phát hành cũ, không hỗ trợ --writes và --through-protection: hãy hỏi một nút trung ương đã nâng cấp
-audit-method-unknown = --method: API không có phương thức "{ $method }". Hãy nhập tên như `Verify` hoặc `PopulationRegistry/ReadPerson`
+audit-method-unknown = --method: không có phương thức "{ $method }". Hãy nhập tên như `Verify` hoặc `PopulationRegistry/ReadPerson`
 audit-method-ambiguous = --method: nhiều dịch vụ có phương thức "{ $method }". Hãy chọn một trong các tên sau: { $methods }
 audit-agency-respelled = --by-agency: đã tìm theo cơ quan { $agency }
 audit-agency-unknown = không tìm thấy kết quả, nhưng không có cơ quan nào mang mã "{ $agency }": hãy kiểm tra --by-agency

@@ -53,8 +53,9 @@ fn refused_import_chunk_is_decided_again_until_it_is_applied() {
         };
         let (refused, second) = (send(true), send(false));
         assert!(matches!(refused.reply, Some(reply::Reply::Rejected(_))), "{refused:?}");
-        assert_eq!(second != refused, is_decided_again, "{method} at version {level}");
-        assert_eq!([send(false), send(true)], [second.clone(), second]);
+        assert_eq!(send(false), second);
+        // Whichever reply was stored keeps the request id.
+        assert_eq!(send(true) != refused, is_decided_again, "{method} at version {level}");
         assert_eq!(disk.store.applied().persons, u64::from(is_decided_again));
     }
 }

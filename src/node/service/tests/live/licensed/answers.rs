@@ -75,8 +75,8 @@ pub fn limit(
         (Err(refused), Ok(done)) | (Ok(done), Err(refused)) => {
             ((is_write(done) || method == CHECK_WRITE) && counted_refusals(refused) > 0).then_some(REFUSED)
         }
-        // A batch that is not atomic reports a refused write among its outcomes.
-        (Ok(one), Ok(other)) if counted_refusals(one) != counted_refusals(other) => {
+        // In a batch that is not atomic, another write can be refused in both registries.
+        (Err(one), Err(other)) if counted_refusals(one) != counted_refusals(other) => {
             (is_write(one) || is_write(other)).then_some(REFUSED)
         }
         (Ok(one), Ok(other)) if is_write(one) && is_write(other) => {

@@ -364,8 +364,7 @@ impl Registers {
     fn is_proven(&self, limit: &str, answers: [&Result<String, String>; 2], before: [u64; 2]) -> bool {
         let quiet = match limit {
             REFUSED => {
-                let [one, other] =
-                    answers.map(|it| it.as_ref().map_or(usize::MAX, |text| counted_refusals(text)));
+                let [one, other] = answers.map(|it| it.as_ref().err().map(|text| counted_refusals(text)));
                 usize::from(other > one)
             }
             UNCHANGED => usize::from(!answers[1].as_ref().is_ok_and(|text| changed(text))),
