@@ -4,6 +4,7 @@
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
     AnnulDeath, AnnulMarriage, AnnulMerge, Birth, Death, Divorce, ErrorReason, Gender, Grounds,
     HouseholdRole, Marriage, Operation, PartialDate, Person, PersonField as F, ProtectionKind, ResidenceKind,
@@ -340,10 +341,10 @@ fn warning_of_an_ended_marriage_does_not_identify_a_sealed_spouse() {
         let r = sealed_wife(Some(divorce()));
         let Ok(decision) = decide(&r, r.counters, &unconfirmed);
         let Some(reply::Reply::Write(outcome)) = decision.reply.reply else { panic!("no outcome") };
-        outcome
+        let Some(Outcome::Written(written)) = outcome.outcome else { panic!("{uid}: {outcome:?}") };
+        written.unusual
     });
-    assert_eq!(refused(&of_stranger).0, ErrorReason::Doubtful);
-    assert_eq!(of_wife.rejection(), of_stranger.rejection());
+    assert_eq!(of_wife, of_stranger);
 }
 
 #[test]

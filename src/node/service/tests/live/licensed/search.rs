@@ -262,7 +262,7 @@ impl Registers {
                 let receipt = |n| self.receipt(n, &about, tokens);
                 messages = tokio::join!(receipt(0), receipt(1)).into();
             }
-            let before = self.servers.each_ref().map(|server| audited(server).size());
+            let before = self.servers.each_ref().map(log_sizes);
             let (one, other) =
                 tokio::join!(self.ask(0, method, &messages[0]), self.ask(1, method, &messages[1]));
             self.by_token += u64::from(messages[0] != message && one.is_ok());
@@ -361,7 +361,7 @@ impl Registers {
     }
 
     /// Whether an allowed difference left the required evidence.
-    fn is_proven(&self, limit: &str, answers: [&Result<String, String>; 2], before: [u64; 2]) -> bool {
+    fn is_proven(&self, limit: &str, answers: [&Result<String, String>; 2], before: [[u64; 2]; 2]) -> bool {
         let quiet = match limit {
             REFUSED => {
                 let [one, other] = answers.map(|it| it.as_ref().err().map(|text| counted_refusals(text)));
@@ -371,9 +371,7 @@ impl Registers {
             _ => return true,
         };
         let server = &self.servers[quiet];
-        let records = audited(server).read(before[quiet], usize::MAX).unwrap();
-        let records = records.iter().map(|(at, bytes)| crate::audit::record::decode(bytes, 1, *at).unwrap());
-        let mut people = records.flat_map(|it| it.persons);
+        let mut people = recorded_since(server, before[quiet]).into_iter().flat_map(|it| it.persons);
         let state = server.node.replica().unwrap().state.view();
         people.any(|person| limit != REFUSED || state.guesses(AGENCY, person.uid).unwrap().is_some())
     }
@@ -407,6 +405,20 @@ fn marry(person: &mut Person, spouse: &Person) {
     let name = spouse.full_name();
     person.relations.retain(|relation| relation.kind() != RelationKind::Spouse);
     person.relations.push(RelatedPerson { kind: RelationKind::Spouse.into(), name, ..Default::default() });
+}
+
+/// The sizes of the node's own audit log and of the write log.
+fn log_sizes(server: &Server) -> [u64; 2] {
+    [audited(server).size(), server.node.replica().unwrap().state.recorded_writes()]
+}
+
+/// The records that both logs have gained since they had these sizes.
+fn recorded_since(server: &Server, [own, writes]: [u64; 2]) -> Vec<dancu_proto::registry::AccessRecord> {
+    use crate::audit::record::decode;
+    let own = audited(server).read(own, usize::MAX).unwrap();
+    let writes = server.node.replica().unwrap().state.write_records(writes, usize::MAX).unwrap().records;
+    let own = own.iter().map(|(at, bytes)| decode(bytes, 1, *at).unwrap());
+    own.chain(writes.iter().map(|(at, bytes)| decode(bytes, dancu_proto::WRITE_LOG, *at).unwrap())).collect()
 }
 
 fn audited(server: &Server) -> Arc<crate::audit::Segments> {
