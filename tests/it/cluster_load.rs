@@ -28,6 +28,8 @@ async fn cluster_load_blocked_log_sink_does_not_stall_the_node() {
     // The pipe needs an open reader, or the node would wait for one; but nothing is read.
     let _unread = open(&log, OFlags::RDWR, Mode::empty()).unwrap();
     cluster.restart(0).await;
+    // After a failure the harness prints the log file, and reading the pipe would block forever. The node keeps it open.
+    std::fs::remove_file(&log).unwrap();
 
     let mut registry = api::registry(&cluster.node(0).client_address());
     let begun = Instant::now();
