@@ -53,10 +53,7 @@ async fn client_that_stops_reading_a_stream_is_disconnected() {
     let asked = 5_000;
     let cut_off = async {
         for sequence in 0..asked {
-            // On a busy machine, the server closes the connection before all requests are sent.
-            if unread.send(request(sequence)).await.is_err() {
-                break;
-            }
+            unread.send(request(sequence)).await.expect("its requests fit into the window of the server");
         }
         unread.closed().await;
     };
