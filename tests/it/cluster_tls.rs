@@ -123,11 +123,12 @@ async fn cluster_tls_certificates_change_without_a_restart() {
     let config = cluster.node(3).config().clone();
     let host = config.client_listen.ip().to_string();
     certs(&cluster, &["issue", "node", "province-revoked", "--host", &host, "--days", "500"]);
-    for folder in [config.client_tls.unwrap(), config.peer_tls.unwrap()] {
-        for name in ["holder.key", "holder.pem"] {
-            let issued = folder.with_file_name("node-province-revoked").join(name);
-            std::fs::copy(issued, folder.join(name)).unwrap();
-        }
+    // The command replaced the peer certificate in place. The harness keeps the client certificate in a directory of its own.
+    let folder = config.client_tls.unwrap();
+    let issued = folder.with_file_name("node-province-revoked");
+    assert_ne!(issued, folder, "copying a file onto itself empties it");
+    for name in ["holder.key", "holder.pem"] {
+        std::fs::copy(issued.join(name), folder.join(name)).unwrap();
     }
     for (i, circle) in [
         (0, TrustDomain::Peers),
