@@ -86,10 +86,6 @@ pub fn unmark(data: &Path) {
     fs::remove_file(data.join("raft.mark")).unwrap();
 }
 
-/// The first bytes of an encrypted file, and the length of its header.
-const ENCRYPTED: &[u8] = b"\x89dancu\0encrypted";
-const HEADER_LEN: u64 = 4096;
-
 /// Flips a bit in the first block of the largest table file of the state. The node must have been stopped cleanly, which flushes its
 /// tables. Returns the file.
 pub fn flip_table(data: &Path) -> PathBuf {
@@ -98,8 +94,7 @@ pub fn flip_table(data: &Path) -> PathBuf {
     let files = entries(data.join("state")).flat_map(entries);
     let tables = files.filter(|path| path.extension().is_some_and(|found| found == "sst"));
     let largest = tables.max_by_key(|path| fs::metadata(path).unwrap().len()).expect("a table file");
-    let is_encrypted = fs::read(&largest).unwrap().starts_with(ENCRYPTED);
-    flip_at(&largest, if is_encrypted { HEADER_LEN + 10 } else { 10 });
+    flip_at(&largest, 10);
     largest
 }
 
