@@ -43,8 +43,8 @@ impl Step {
     /// The step that a node has reached, given that its data directory started out empty.
     fn reached(data: &Path) -> Option<Self> {
         let state = data.join("state");
-        // The name of the live generation may be encrypted, so search the file for it. For the first generation, the file is
-        // empty.
+        // The file has a checksum beside the name of the live generation, and is never encrypted. It is missing until the node
+        // has created its first generation.
         let current = fs::read(state.join("CURRENT")).unwrap_or_default();
         if !current.is_empty() && !current.windows(FIRST.len()).any(|part| part == FIRST) {
             return Some(Self::Swapped);

@@ -159,7 +159,10 @@ impl Lab {
                 self.hit(&mut active)?;
                 active.detail = liveness::judge(&self.cluster, fault, active.nodes[0]).await?;
             }
-            Fault::PowerLog => tokio::task::block_in_place(|| power_log::cut(self.disks(), NODES, random))?,
+            Fault::PowerLog => {
+                let encryption = &self.cluster.fleet.nodes[0].config().encryption;
+                tokio::task::block_in_place(|| power_log::cut(self.disks(), NODES, encryption, random))?;
+            }
             Fault::Isolate | Fault::Split | Fault::OneWay | Fault::Ring | Fault::Links | Fault::Flap => {
                 active.links = links_of(fault, &active.nodes, random);
                 self.cut_all(&active.links, random, fault).await?;

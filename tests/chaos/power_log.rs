@@ -9,15 +9,21 @@
 //!   nothing is written after the vote.
 //! - A very large batch of entries reaches the disk in several parts, and a power cut may lose any of those parts. A node rarely
 //!   writes such a batch. In these tests, every batch is that large.
+//!
+//! Both cases run on a plaintext log and on an encrypted one, in which the lost part of a batch decrypts to noise.
 
+use std::path::PathBuf;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 use std::{io, thread};
 
 use bytes::Bytes;
+use dancu::config::EncryptionConfig;
+use dancu::machine::now_ms;
 use dancu::proto::store::entry::Payload;
 use dancu::proto::store::{Entry, LogId, Vote};
 use dancu::storage::log::{Done, LogEntry, LogOptions, LogStore};
+use dancu::storage::sealing::{Keyring, Masters};
 use dancu_harness::TIMEOUT;
 use prost::Message as _;
 use rand::RngExt as _;
@@ -26,22 +32,36 @@ use rand_chacha::ChaCha8Rng;
 use super::disks::Disks;
 use super::lab::RunError;
 
-/// Number of votes followed by a power cut.
-const VOTES: usize = 2;
-/// Number of power cuts during appends.
-const APPENDS: usize = 4;
+/// Number of power cuts during the appends to each log.
+const APPENDS: usize = 2;
 /// How long to append before the cut, in milliseconds. The command that cuts power takes about as long again.
 const APPENDS_MS: std::ops::Range<u64> = 0..60;
 
-/// Opens a log on a disk, and cuts power to the disk repeatedly.
-pub fn cut(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Result<(), RunError> {
-    std::fs::create_dir_all(disks.data(disk))?;
-    (0..VOTES).try_for_each(|_| cut_after_vote(disks, disk))?;
-    (0..APPENDS).try_for_each(|_| cut_within_appends(disks, disk, random))
+/// The directory of a log, and the settings with which it is encrypted.
+struct LogDirectory<'a> {
+    path: PathBuf,
+    encryption: &'a EncryptionConfig,
 }
 
-fn cut_after_vote(disks: &Disks, disk: usize) -> Result<(), RunError> {
-    let log = open(disks, disk)?;
+/// Opens logs on a disk, and cuts power to the disk repeatedly. The master key of `encrypted` must be on another disk.
+pub fn cut(
+    disks: &Disks,
+    disk: usize,
+    encrypted: &EncryptionConfig,
+    random: &mut ChaCha8Rng,
+) -> Result<(), RunError> {
+    let plaintext = EncryptionConfig::default();
+    for (name, encryption) in [("plaintext", &plaintext), ("encrypted", encrypted)] {
+        let directory = LogDirectory { path: disks.data(disk).join(name), encryption };
+        std::fs::create_dir_all(&directory.path)?;
+        cut_after_vote(disks, disk, &directory)?;
+        (0..APPENDS).try_for_each(|_| cut_within_appends(disks, disk, &directory, random))?;
+    }
+    Ok(())
+}
+
+fn cut_after_vote(disks: &Disks, disk: usize, directory: &LogDirectory<'_>) -> Result<(), RunError> {
+    let log = open(directory)?;
     let term = log.vote().map_or(0, |vote| vote.term) + 1;
     let vote = Vote { term, node_id: 1, committed: false };
     let (sender, receiver) = mpsc::channel();
@@ -50,7 +70,7 @@ fn cut_after_vote(disks: &Disks, disk: usize) -> Result<(), RunError> {
     disks.cut(&[disk])?;
     drop(log);
     disks.restore(disk)?;
-    let held = open(disks, disk)?.vote();
+    let held = open(directory)?.vote();
     if held == Some(vote) {
         return Ok(());
     }
@@ -58,8 +78,13 @@ fn cut_after_vote(disks: &Disks, disk: usize) -> Result<(), RunError> {
 }
 
 /// Appends until power is cut, then checks that every acknowledged entry survived.
-fn cut_within_appends(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Result<(), RunError> {
-    let log = open(disks, disk)?;
+fn cut_within_appends(
+    disks: &Disks,
+    disk: usize,
+    directory: &LogDirectory<'_>,
+    random: &mut ChaCha8Rng,
+) -> Result<(), RunError> {
+    let log = open(directory)?;
     let first = log.last().map_or(0, |id| id.index + 1);
     let (sender, receiver) = mpsc::channel();
     let acknowledge = |index: u64| -> Done {
@@ -82,7 +107,7 @@ fn cut_within_appends(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Re
     })?;
     drop(log);
     disks.restore(disk)?;
-    let log = open(disks, disk)?;
+    let log = open(directory)?;
     let acknowledged = receiver.try_iter().max().map_or(first, |index| index + 1);
     for index in first..acknowledged {
         let read = log.read(index, index + 1, 0).map_err(io::Error::from)?;
@@ -97,10 +122,16 @@ fn cut_within_appends(disks: &Disks, disk: usize, random: &mut ChaCha8Rng) -> Re
     Ok(())
 }
 
-fn open(disks: &Disks, disk: usize) -> Result<LogStore, RunError> {
-    let options = LogOptions { queue_bytes: 8 << 20, ..LogOptions::default() };
-    LogStore::open(&disks.data(disk), &options, Arc::new(()))
-        .map_err(|error| RunError::Broken(format!("a log that lost power does not open: {error}")))
+fn open(directory: &LogDirectory<'_>) -> Result<LogStore, RunError> {
+    let LogDirectory { path, encryption } = directory;
+    let masters = Masters::of(encryption).map_err(io::Error::from)?;
+    let opened = Keyring::open(path, masters, encryption.data_key_days, now_ms()).and_then(|keyring| {
+        let options = LogOptions { queue_bytes: 8 << 20, keyring, ..LogOptions::default() };
+        LogStore::open(path, &options, Arc::new(()))
+    });
+    let path = path.display();
+    opened
+        .map_err(|error| RunError::Broken(format!("the log in {path} lost power and does not open: {error}")))
 }
 
 /// An entry of up to a megabyte, determined by its index.

@@ -28,7 +28,7 @@ const SHORTEST: f64 = 240.0;
 ///
 /// RocksDB's block cache and memtables are full long before the checked period begins, so the remaining memory growth is
 /// allocator noise. On disk, old versions and request ids expire (see `Lab::build`), so the size of the registry is steady except
-/// for one new record per 450 calls.
+/// for one new record per 450 calls. The audit records of reads and writes are kept, and the limit for the disk allows for them.
 const KINDS: [(&str, &str, f64); 4] = [
     ("memory", "MiB", 96.0),
     ("descriptors", "", 60.0),
