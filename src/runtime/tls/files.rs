@@ -210,15 +210,11 @@ impl Content {
         Ok((loaded, rejected))
     }
 
-    /// Checks that these files do not readmit revoked certificates by dropping a list that is in use.
+    /// Checks that these files do not readmit revoked certificates by dropping or rolling back a list that is in use.
     pub fn check_lists_are_kept(&self, in_use: &Self) -> Result<(), TlsError> {
         let (before, after) = (in_use.revoked.lists()?, self.revoked.lists()?);
-        match revocation::lost(&before, &after, &self.authority.certificates()?) {
-            Some(name) => Err(self.revoked.unusable(format!(
-                "the revocation list of \"{name}\" is missing. Put it back, or restart the node if that CA is no longer in use"
-            ))),
-            None => Ok(()),
-        }
+        revocation::check_kept(&before, &after, &self.authority.certificates()?)
+            .map_err(|why| self.revoked.unusable(why))
     }
 
     /// Loads the private key, and checks that it belongs to the first certificate.

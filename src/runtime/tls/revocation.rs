@@ -4,13 +4,13 @@
 //! publishing into an outage of the registry. Operators get a reminder.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
 use x509_parser::parse_x509_certificate;
 use x509_parser::prelude::FromDer as _;
-use x509_parser::revocation_list::CertificateRevocationList;
+use x509_parser::revocation_list::{CertificateRevocationList, RevokedCertificate};
 
 use super::verifier::{is_from_other_ca_with_same_name, signer_id};
 use super::{Expiry, Part, chain};
@@ -37,7 +37,9 @@ pub(super) fn parse(pem: &[u8]) -> Result<Vec<CertificateRevocationListDer<'stat
                 chain::printable(list.issuer())
             ));
         }
-        let age = Reverse((list.last_update().timestamp(), list.crl_number().cloned()));
+        // `dancu certs` gives the same number to lists from the same second. The later one has more entries.
+        let entries = list.iter_revoked_certificates().count();
+        let age = Reverse((list.last_update().timestamp(), list.crl_number().cloned(), entries));
         lists.push((age, der));
     }
     if lists.len() < String::from_utf8_lossy(pem).matches(BEGIN).count() {
@@ -50,31 +52,81 @@ pub(super) fn parse(pem: &[u8]) -> Result<Vec<CertificateRevocationListDer<'stat
     Ok(lists.into_iter().map(|(_, der)| der).collect())
 }
 
-/// The name of a CA that has a list in `before` but none in `after`, although `authorities` may still trust it.
-pub(super) fn lost(
+/// Checks that replacing the lists `before` with `after` readmits no certificate by accident. Both must be in the order of
+/// [`parse`]. Every CA that `authorities` may still trust must keep a list, and only a newer list may omit a revocation.
+///
+/// A list that omits nothing is accepted whatever its age, so a CA's wrong clock or reset counter never blocks a revocation.
+pub(super) fn check_kept(
     before: &[CertificateRevocationListDer<'_>],
     after: &[CertificateRevocationListDer<'_>],
     authorities: &[CertificateDer<'_>],
-) -> Option<String> {
-    let after = after.iter().filter_map(|der| CertificateRevocationList::from_der(der).ok());
-    let after: Vec<_> = after.map(|(_, list)| list).collect();
-    before.iter().find_map(|der| {
-        let (_, old) = CertificateRevocationList::from_der(der).ok()?;
-        let issuer = old.issuer().as_raw();
-        let is_kept = after.iter().any(|new| {
-            new.issuer().as_raw() == issuer
-                && signer_id(new).zip(signer_id(&old)).is_none_or(|(new, old)| new == old)
-        });
-        let is_trusted = authorities.iter().any(|authority| {
-            parse_x509_certificate(authority).is_ok_and(|(_, ca)| {
-                // Clients present their own intermediate CAs, so any CA may be below one that allows intermediates.
-                let constraints = ca.basic_constraints().ok().flatten();
-                constraints.is_none_or(|it| it.value.path_len_constraint != Some(0))
-                    || (ca.subject().as_raw() == issuer && !is_from_other_ca_with_same_name(der, authority))
-            })
-        });
-        (is_trusted && !is_kept).then(|| chain::printable(old.issuer()))
+) -> Result<(), String> {
+    let after = in_force(after);
+    for (der, old) in in_force(before) {
+        if !authorities.iter().any(|authority| may_trust(authority, der, &old)) {
+            continue;
+        }
+        let name = chain::printable(old.issuer());
+        let Some((_, new)) = after.iter().find(|(_, new)| has_same_issuer(new, &old)) else {
+            return Err(format!(
+                "the revocation list of \"{name}\" is missing. Put it back, or restart the node if that CA is no longer in use"
+            ));
+        };
+        if !is_newer(new, &old) && !serials(new).is_superset(&serials(&old)) {
+            return Err(format!(
+                "the revocation list of \"{name}\" is not newer than the one in use, and would readmit revoked certificates. Copy \
+                 the CA's current list into the file"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The first list of each issuer, which is the one that rustls consults.
+fn in_force<'a>(
+    lists: &'a [CertificateRevocationListDer<'a>],
+) -> Vec<(&'a CertificateRevocationListDer<'a>, CertificateRevocationList<'a>)> {
+    let mut first = Vec::new();
+    for der in lists {
+        if let Ok((_, list)) = CertificateRevocationList::from_der(der)
+            && !first.iter().any(|(_, other)| has_same_issuer(other, &list))
+        {
+            first.push((der, list));
+        }
+    }
+    first
+}
+
+fn has_same_issuer(one: &CertificateRevocationList<'_>, other: &CertificateRevocationList<'_>) -> bool {
+    one.issuer().as_raw() == other.issuer().as_raw()
+        && signer_id(one).zip(signer_id(other)).is_none_or(|(one, other)| one == other)
+}
+
+/// True if the issuer of the list is this CA, or may be an intermediate CA below it.
+fn may_trust(
+    authority: &CertificateDer<'_>,
+    der: &CertificateRevocationListDer<'_>,
+    list: &CertificateRevocationList<'_>,
+) -> bool {
+    parse_x509_certificate(authority).is_ok_and(|(_, ca)| {
+        // Clients present their own intermediate CAs, so any CA may be below one that allows intermediates.
+        let constraints = ca.basic_constraints().ok().flatten();
+        constraints.is_none_or(|it| it.value.path_len_constraint != Some(0))
+            || (ca.subject().as_raw() == list.issuer().as_raw()
+                && !is_from_other_ca_with_same_name(der, authority))
     })
+}
+
+/// Compares the CRL numbers, or the times of issue if the numbers are equal or absent.
+fn is_newer(new: &CertificateRevocationList<'_>, old: &CertificateRevocationList<'_>) -> bool {
+    match (new.crl_number(), old.crl_number()) {
+        (Some(new), Some(old)) if new != old => new > old,
+        _ => new.last_update().timestamp() > old.last_update().timestamp(),
+    }
+}
+
+fn serials<'a>(list: &'a CertificateRevocationList<'_>) -> BTreeSet<&'a [u8]> {
+    list.iter_revoked_certificates().map(RevokedCertificate::raw_serial).collect()
 }
 
 /// The next update of each issuer's newest list. `lists` must be in the order of [`parse`].
