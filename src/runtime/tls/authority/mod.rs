@@ -169,8 +169,9 @@ impl Authority {
         let trusted_bundle = read(&path)?;
         let signer = Signer::among(&trusted_bundle, &key).map_err(unusable(&path))?;
         let previous = match replace::previous_key(&folder)? {
-            // Until the step `switch` is complete, both files have the same key.
-            Some(previous) if previous != key => {
+            // After an interrupted `switch`, both files may have the same key. After an interrupted `finish`, the old CA may
+            // have left the bundle already.
+            Some(previous) if previous != key && trusted_bundle != signer.pem => {
                 Some(Signer::among(&trusted_bundle, &previous).map_err(unusable(&path))?)
             }
             _ => None,

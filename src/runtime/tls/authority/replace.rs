@@ -19,7 +19,7 @@
 use std::path::Path;
 
 use super::signer::Signer;
-use super::store::{Visibility, at, certificate, read, remove, unusable, write};
+use super::store::{Visibility, certificate, read, remove, rename, unusable, write};
 use super::{AUTHORITY_KEY, Authority, AuthorityError, CERTIFICATE, Result};
 use crate::tls::files::{AUTHORITY, REVOKED};
 use crate::tls::{Principal, TrustDomain};
@@ -73,7 +73,7 @@ impl Authority {
                 // Copy the old key before replacing it, so that there is a usable key at all times.
                 let key = authority.folder.join(AUTHORITY_KEY);
                 write(&previous, &read(&key)?, Visibility::Private)?;
-                std::fs::rename(&next, &key).map_err(at(&key))?;
+                rename(&next, &key)?;
                 Self::open(root, circle)?.reissue_all(days).map(Some)
             }
             Step::Switch if previous.exists() => authority.reissue_all(days).map(Some),

@@ -39,6 +39,8 @@ pub(super) fn certificate(path: &Path) -> Result<CertificateDer<'static>> {
 
 /// Writes a file atomically. A private file is not readable by other users at any time.
 pub(super) fn write(path: &Path, text: &str, secrecy: Visibility) -> Result<()> {
+    #[cfg(test)]
+    super::tests::interruption(path)?;
     let written = || {
         let folder = path.parent().unwrap_or(Path::new("."));
         // Temporary files have mode 0600.
@@ -59,7 +61,15 @@ pub(super) fn read(path: &Path) -> Result<String> {
     text.map_err(|source| AuthorityError::File { path: path.to_owned(), source, hint })
 }
 
+pub(super) fn rename(from: &Path, to: &Path) -> Result<()> {
+    #[cfg(test)]
+    super::tests::interruption(to)?;
+    fs::rename(from, to).map_err(at(to))
+}
+
 pub(super) fn remove(path: &Path) -> Result<()> {
+    #[cfg(test)]
+    super::tests::interruption(path)?;
     match fs::remove_file(path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(at(path)(error)),
         _ => Ok(()),

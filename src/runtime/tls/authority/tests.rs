@@ -1,6 +1,8 @@
 //! Tests the names, expiry and rotation of CAs. Also tests certificate signing requests, which let a node or client get a
 //! certificate without sharing its private key.
 
+use std::cell::Cell;
+
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, KeyPair, KeyUsagePurpose};
 
 use super::*;
@@ -96,6 +98,63 @@ async fn authority_is_replaced_without_downtime() {
 #[tokio::test]
 async fn authority_of_an_earlier_version_is_replaced_without_downtime() {
     replaced_without_downtime(old_style).await;
+}
+
+thread_local! {
+    /// The number of file operations that succeed before this thread is interrupted.
+    static OPERATIONS_LEFT: Cell<usize> = const { Cell::new(usize::MAX) };
+}
+
+/// Called before each change of a file. Once it fails, no file changes any more, as if the process had been killed.
+pub(super) fn interruption(path: &Path) -> Result<()> {
+    let left = OPERATIONS_LEFT.get().checked_sub(1);
+    OPERATIONS_LEFT.set(left.ok_or_else(|| unusable(path)("the test interrupts here"))?);
+    Ok(())
+}
+
+/// Rotates a CA, and interrupts one step after this many file operations. Returns false if the step needs no more than those.
+async fn rotates_despite_interruption(interrupted: Step, operations: usize) -> bool {
+    let folder = tempfile::tempdir().unwrap();
+    let (authority, names) = (new_style(folder.path()), ["central-1", "central-2", "revoked"]);
+    for name in names {
+        authority.issue(&Principal::node(name), &[], 10).unwrap();
+    }
+    authority.revoke(&Principal::node("revoked")).unwrap();
+    let [one, two, revoked] = names.map(|name| load(&folder, name));
+    let open = || Authority::open(folder.path(), TrustDomain::Peers).unwrap();
+    for step in [Step::Announce, Step::Switch, Step::Finish] {
+        let run = || Authority::replace(folder.path(), TrustDomain::Peers, step, (1000, 10));
+        if step == interrupted {
+            OPERATIONS_LEFT.set(operations);
+            let result = run();
+            OPERATIONS_LEFT.set(usize::MAX);
+            let Err(error) = result else { return false };
+            assert!(error.to_string().contains("the test interrupts here"), "{error}");
+        }
+        assert!(run().unwrap().is_some(), "{interrupted:?} after {operations}");
+        assert_eq!(open().revoked_holders().unwrap().len(), 1, "{interrupted:?} after {operations}");
+        for node in [&one, &two] {
+            assert!(node.reload().unwrap(), "{interrupted:?} after {operations}");
+            meet(&one, &two, Some("central-1")).await.unwrap();
+        }
+    }
+    meet(&one, &revoked, Some("central-1")).await.unwrap_err();
+    assert!([one, two].iter().all(|node| node.current().authorities == 1));
+    assert_ne!(open().signer.pem, authority.signer.pem);
+    assert_eq!(open().trusted_bundle, open().signer.pem);
+    assert_eq!(replace::previous_key(&authority.folder).unwrap(), None);
+    true
+}
+
+#[tokio::test]
+async fn each_step_can_be_repeated_after_an_interruption_at_any_file_operation() {
+    for step in [Step::Announce, Step::Switch, Step::Finish] {
+        let mut operations = 0;
+        while rotates_despite_interruption(step, operations).await {
+            operations += 1;
+        }
+        assert!(operations >= 5, "{step:?} was interrupted only {operations} times");
+    }
 }
 
 #[test]
