@@ -86,7 +86,7 @@ pub(super) fn check_kept(
 fn in_force<'a>(
     lists: &'a [CertificateRevocationListDer<'a>],
 ) -> Vec<(&'a CertificateRevocationListDer<'a>, CertificateRevocationList<'a>)> {
-    let mut first = Vec::new();
+    let mut first: Vec<(_, CertificateRevocationList<'_>)> = Vec::new();
     for der in lists {
         if let Ok((_, list)) = CertificateRevocationList::from_der(der)
             && !first.iter().any(|(_, other)| has_same_issuer(other, &list))
