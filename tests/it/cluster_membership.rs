@@ -1,10 +1,10 @@
-//! Tests membership changes: adding, promoting, removing, replacing and wiping nodes, and transferring leadership. Node ids are
-//! never reused.
+//! Tests membership changes: adding, promoting, removing, replacing, moving and wiping nodes, and transferring leadership. Node
+//! ids are never reused.
 
 use std::time::Duration;
 
 use dancu::cli::lab::fleet::Process;
-use dancu::config::Role;
+use dancu::config::{NodeConfig, Role};
 use dancu::proto::cluster::{
     AddNodeRequest, InitRequest, NodeState, PromoteRequest, RemoveNodeRequest, TransferLeadershipRequest,
 };
@@ -211,4 +211,48 @@ async fn cluster_membership_cluster_is_formed_once_from_valid_nodes() {
     let refused = api::refusal(admin.init(init(&peers[..1])).await);
     assert_eq!((refused.0, refused.1.as_str()), (Code::FailedPrecondition, "CLUSTER_STATE"));
     cluster.assert_no_errors();
+}
+
+/// Restarts the first node with another peer port, and waits until the membership has the new address.
+async fn move_first_node(cluster: &mut Cluster) {
+    cluster.node(0).kill().unwrap();
+    let config = cluster.node(0).config().clone();
+    let moved = NodeConfig { peer_listen: (config.peer_listen.ip(), 0).into(), ..config };
+    std::fs::write(cluster.node(0).config_file(), moved.to_toml().unwrap()).unwrap();
+    cluster.restart(0).await;
+    eventually("the new address to be committed", TIMEOUT, async || {
+        let mut logs = cluster.fleet.nodes.iter().map(|node| node.log_tail(1000));
+        logs.any(|log| log.contains("as the address of")).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_membership_learners_follow_a_leader_that_has_moved() {
+    let mut cluster = Cluster::start_with(1, 1, |config| config.raft.keep_entries = 1).await;
+    cluster.only(0).trigger_snapshot().await.unwrap();
+    eventually("the log's beginning to be purged", TIMEOUT, async || {
+        (cluster.status(0).await.purged_index > 0).then_some(())
+    })
+    .await;
+    move_first_node(&mut cluster).await;
+    cluster.ready(1).await;
+
+    // The snapshot lists the leader at its former address.
+    let new = cluster.add("central-2", Role::Central).await;
+    assert!(cluster.metric(new, "snapshots_installed_total") >= 1.0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_membership_voter_that_was_down_follows_a_leader_that_has_moved() {
+    let mut cluster = Cluster::start(3, 0).await;
+    let node_id = id(&cluster, 0).await;
+    cluster.node(2).kill().unwrap();
+    move_first_node(&mut cluster).await;
+    eventually("the moved node to lead", TIMEOUT, async || {
+        let _ = cluster.only(0).transfer_leadership(node_id).await;
+        (cluster.leader().await == 0).then_some(())
+    })
+    .await;
+    cluster.restart(2).await;
 }

@@ -6,6 +6,10 @@
 //! 2. Each voter probes address A. If node 3 still responds there, nothing changes.
 //! 3. Otherwise the voter uses B for node 3 from then on. The leader also commits B to the membership.
 //!
+//! **If node 3 is the leader**, it also reports its address to every member that lacks the newest membership: a learner, a voter
+//! that was down, or a new node with an older snapshot. Such a member accepts entries only after it has called the leader back
+//! (see `identify.rs`), so it could never receive the entry that contains B.
+//!
 //! **Safety.** The announcement arrives on a connection authenticated with node 3's certificate. Each call to B specifies the
 //! cluster and the node id, so any other node at B rejects the call. A wrong address therefore only wastes a connection and can
 //! never create a second leader. If a clone of node 3 announces another address, nothing changes as long as the original

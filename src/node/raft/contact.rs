@@ -8,6 +8,7 @@
 //!   the node was removed from the cluster, or starts using the new address.
 //! - An unconfirmed node also calls the addresses in the setting `known_peers`, to find members that have moved. See
 //!   `address_change.rs`.
+//! - The leader sends its address to every member that lacks the newest membership.
 //!
 //! **Removal.** A removed node learns of its removal from such a reply. It never receives the log entry that removes it, because
 //! the leader stops replicating to the node as soon as it appends that entry.
@@ -20,6 +21,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use dancu_proto::cluster::Member;
+use dancu_proto::peer::AnnounceResponse;
 use futures::future::join_all;
 
 use crate::raft::address_change::{self, same_addresses};
@@ -72,6 +75,7 @@ async fn run(replica: Weak<Replica>, known_peers: Vec<String>) {
         }
         if replica.leads() {
             replica.commit_own_address().await;
+            announce(&replica, leader::lacking_membership(&replica.raft)).await;
         }
         let is_confirmed = replica.barrier.age().is_some_and(|age| age < UNCONFIRMED);
         let own =
@@ -102,19 +106,22 @@ fn log_unreachable(replica: &Replica, known: &str) {
     );
 }
 
-/// Announces this node's addresses. Returns true if a voter responds that this node was removed.
+/// Announces this node's addresses to the voters. Returns true if one responds that this node was removed.
 async fn is_removed(replica: &Replica) -> bool {
-    let voters = leader::others(&replica.raft).filter(|(_, votes)| *votes);
-    let asked = voters.map(|(voter, _)| async move {
-        match replica.calls.announce(&voter, replica.member.clone()).await {
-            Ok(answer) => answer.removed,
-            Err(status) => {
-                tracing::debug!(voter = voter.node_id, code = ?status.code(), "a voter did not answer");
-                false
-            }
+    let voters = leader::others(&replica.raft).filter_map(|(member, votes)| votes.then_some(member));
+    announce(replica, voters.collect()).await.iter().any(|answer| answer.removed)
+}
+
+/// Announces this node's addresses to these members, and returns the responses that arrive.
+async fn announce(replica: &Replica, members: Vec<Member>) -> Vec<AnnounceResponse> {
+    let asked = members.into_iter().map(|member| async move {
+        let answer = replica.calls.announce(&member, replica.member.clone()).await;
+        if let Err(status) = &answer {
+            tracing::debug!(node_id = member.node_id, code = ?status.code(), "a member did not answer");
         }
+        answer
     });
-    join_all(asked).await.contains(&true)
+    join_all(asked).await.into_iter().flatten().collect()
 }
 
 /// Stops participating in the cluster after this node was removed.

@@ -40,6 +40,17 @@ pub fn others(raft: &Raft) -> impl Iterator<Item = (Member, bool)> + use<> {
     members(raft).into_iter().filter(move |(member, _)| member.node_id != me)
 }
 
+/// The other members that are not known to have the entry with the newest membership. Empty unless this node leads.
+pub fn lacking_membership(raft: &Raft) -> Vec<Member> {
+    let metrics = raft.metrics();
+    let metrics = metrics.borrow_watched();
+    let newest = metrics.membership_config.log_id().as_ref().map(|id| id.index);
+    let replication = metrics.replication.iter().flatten();
+    let lacking = replication
+        .filter(|(id, matched)| *id != raft.node_id() && matched.as_ref().map(|id| id.index) < newest);
+    lacking.filter_map(|(id, _)| metrics.membership_config.membership().get_node(id).cloned()).collect()
+}
+
 /// Returns when the leader changes, or after `pause`.
 pub async fn changed(raft: &Raft, pause: Duration) {
     let before = current(raft);
