@@ -7,7 +7,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::comparison::{Pace, VALUE, note, step};
 use super::dancu::Dancu;
@@ -30,6 +30,9 @@ const MAX_PER_S: f64 = 40_000.0;
 const COUNTED: u64 = 1_000;
 /// The most people that one run of changes draws.
 const CHANGES_AT_ONCE: u64 = 500_000;
+
+/// After this many failed runs of changes, the registry is measured as it is.
+const MAX_FAILED_RUNS: usize = 10;
 
 /// The slow disk: the delay of a read, the people, the block cache in MiB, and the clients.
 const SLOW: (Duration, u64, usize, u32) = (Duration::from_millis(10), 200_000, 5, 32);
@@ -82,8 +85,24 @@ fn table_bytes(path: &Path) -> std::io::Result<u64> {
     Ok(if path.extension().is_some_and(|it| it == "sst") { path.metadata()?.len() } else { 0 })
 }
 
-/// Verifies people on the large node and on the small one, and selects rows in PostgreSQL.
-pub async fn rates(both: [&Dancu; 2], postgres: Option<&Postgres>, pace: &Pace, when: &str) -> Measurement {
+/// Prints the result of a turn, and returns it.
+fn noted(who: &str, work: Work, found: Result<Sample, String>) -> Result<Sample, String> {
+    match &found {
+        Ok(sample) => note(&format!("{who}, {}: {:.0}/s", work.name(), sample.per_s)),
+        Err(why) => note(&format!("{who}, {} FAILED: {why}", work.name())),
+    }
+    found
+}
+
+/// Verifies people on the large node and on the small one, and selects rows in PostgreSQL. A failed turn is added to `troubles`,
+/// and the medians are those of the other turns.
+pub async fn rates(
+    both: [&Dancu; 2],
+    postgres: Option<&Postgres>,
+    pace: &Pace,
+    when: &str,
+    troubles: &mut Vec<String>,
+) -> (Vec<Row>, Value) {
     let mut all = [Results::default(), Results::default()];
     for _ in 0..pace.rounds {
         for clients in [CLIENTS, 1] {
@@ -91,16 +110,16 @@ pub async fn rates(both: [&Dancu; 2], postgres: Option<&Postgres>, pace: &Pace, 
             let most_per_s = if clients == 1 { MAX_PER_S / 4.0 } else { MAX_PER_S };
             let people = (most_per_s * (plan.warm_up + plan.measure).as_secs_f64()) as u64;
             for (results, dancu) in all.iter_mut().zip(both) {
-                results.add(System::Dancu, work, dancu.measure_sample(work, plan, people, &[]).await);
+                let sample = dancu.measure_sample(work, plan, people, &[]).await;
+                results.add(System::Dancu, work, noted(&format!("{} people", dancu.people), work, sample));
             }
             if let Some(postgres) = postgres.filter(|_| clients == CLIENTS) {
-                all[0].add(System::Postgres, work, postgres.measure(work, plan));
+                all[0].add(System::Postgres, work, noted("PostgreSQL", work, postgres.measure(work, plan)));
             }
         }
     }
-    if let Some(trouble) = all.iter().flat_map(|results| &results.troubles).next() {
-        return Err(trouble.clone());
-    }
+    let failed = all.iter().flat_map(|results| &results.troubles);
+    troubles.extend(failed.map(|why| format!("a turn {when}: {why}")));
     let row = |what: &str,
                clients,
                (of, system): (usize, System),
@@ -122,25 +141,33 @@ pub async fn rates(both: [&Dancu; 2], postgres: Option<&Postgres>, pace: &Pace, 
         rate(small, least),
         rate((0, System::Postgres), 1.0),
     ];
-    Ok((rows.into_iter().flatten().collect(), json!(all.each_ref().map(Results::json))))
+    (rows.into_iter().flatten().collect(), json!(all.each_ref().map(Results::json)))
 }
 
 /// Changes at least this many random people, which spreads the records over several levels of the database. Returns the number
-/// of changes.
-pub async fn age(dancu: &Dancu, changes: u64) -> Result<u64, String> {
-    let mut changed = 0;
+/// of changes. A failed run is added to `troubles`, and its changes are not counted.
+pub async fn age(dancu: &Dancu, changes: u64, troubles: &mut Vec<String>) -> u64 {
+    let (mut changed, mut failed) = (0, 0);
     // The first run finds out how many changes a second takes.
     let mut seconds = 1.0;
-    while changed < changes {
+    while changed < changes && failed < MAX_FAILED_RUNS {
         let plan = Loop { clients: 4, warm_up: Duration::ZERO, measure: Duration::from_secs_f64(seconds) };
         let people = CHANGES_AT_ONCE.min(2 * (changes - changed));
-        let sample = dancu.measure_sample(Work::BatchWrite(0), plan, people, &["--timeout=60"]).await?;
+        let sample = match dancu.measure_sample(Work::BatchWrite(0), plan, people, &["--timeout=60"]).await {
+            Ok(sample) => sample,
+            Err(why) => {
+                note(&format!("a run of changes FAILED: {why}"));
+                troubles.push(format!("a run of changes: {why}"));
+                failed += 1;
+                continue;
+            }
+        };
         changed += sample.operations as u64;
         seconds =
             (changes.saturating_sub(changed).min(CHANGES_AT_ONCE) as f64 / sample.per_s).clamp(1.0, 60.0);
         note(&format!("{changed} changes, at {:.0} a second", sample.per_s));
     }
-    Ok(changed)
+    changed
 }
 
 /// Verifications and writes on a disk whose every read takes 10 ms, with a cache that holds few records.
@@ -155,7 +182,7 @@ pub async fn slow_disk(folder: &Path, pace: &Pace, tls: bool) -> Measurement {
         node.disk.start(delay);
         for (_, work, _) in works {
             let sample = node.dancu.measure_sample(work, pace.plan(clients), people / 2, &[]).await;
-            results.add(System::Dancu, work, sample);
+            results.add(System::Dancu, work, noted("slow disk", work, sample));
         }
         node.disk.stop();
     }

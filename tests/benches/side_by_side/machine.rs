@@ -13,7 +13,7 @@ const TICKS: f64 = 100.0;
 /// A node counts as idle once it has used less than 5% of a CPU for this long.
 const IDLE_PERIOD: Duration = Duration::from_secs(5);
 /// How long to wait for a node to become idle.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(300);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(900);
 
 /// Processes that are killed when this is dropped.
 #[derive(Default)]

@@ -54,6 +54,7 @@ use std::time::Instant;
 use clap::{Parser, Subcommand};
 use comfy_table::{Table, presets};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::comparison::{Contest, Pace, step};
@@ -176,8 +177,8 @@ async fn measure(args: &Args) -> Result<(), String> {
     let begun = Instant::now();
     let place = args.data.clone().unwrap_or_else(std::env::temp_dir);
     let made = std::fs::create_dir_all(&place).and_then(|()| tempfile::tempdir_in(&place));
-    let folder = made.map_err(|e| format!("{}: {e}", place.display()))?;
-    let folder = folder.path();
+    let temporary = made.map_err(|e| format!("{}: {e}", place.display()))?;
+    let folder = temporary.path();
     // If this program runs as root, PostgreSQL runs as another user.
     let open = std::fs::Permissions::from_mode(0o755);
     std::fs::set_permissions(folder, open).map_err(|e| format!("{}: {e}", folder.display()))?;
@@ -191,8 +192,7 @@ async fn measure(args: &Args) -> Result<(), String> {
         return keep(args, "distance.md", &text);
     }
     if let Some(people) = args.grown {
-        let outcome = scaling::measure(folder, people, &pace, &args.scaling).await?;
-        return report_outcome(args, (&pace, begun), people, outcome, "grown.json");
+        return grown(args, (&pace, begun), people, temporary).await;
     }
     if args.feed {
         let people = args.imported();
@@ -234,6 +234,20 @@ async fn measure(args: &Args) -> Result<(), String> {
     };
     report(args, (&pace, begun), &found, "summary.json")?;
     plots(args, &results)
+}
+
+/// Measures one large node. Its data takes long to load, so it is deleted only after a run without a failure.
+async fn grown(args: &Args, how: (&Pace, Instant), people: u64, mut folder: TempDir) -> Result<(), String> {
+    folder.disable_cleanup(true);
+    step(&format!("{} is kept if the benchmark is interrupted or anything fails", folder.path().display()));
+    let outcome = scaling::measure(folder.path(), people, how.0, &args.scaling).await?;
+    let has_failed = !outcome.troubles.is_empty();
+    report_outcome(args, how, people, outcome, "grown.json")?;
+    if has_failed {
+        println!("the data, configurations and logs are kept in {}", folder.path().display());
+    }
+    folder.disable_cleanup(has_failed);
+    Ok(())
 }
 
 /// Imports many people into three fresh nodes.

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use tokio::time::sleep;
 
+use super::comparison::note;
 use super::dancu::{AGENCY, Dancu, POLL};
 use super::machine;
 
@@ -21,15 +22,20 @@ use super::machine;
 pub const TIMEOUT: Duration = Duration::from_secs(3600);
 /// An upper bound on the disk space per person in a node or a backup, in bytes.
 const BYTES_PER_PERSON: u64 = 280;
+/// The same while `dancu load` runs, which also keeps the sorted keys in temporary files.
+const BYTES_PER_PERSON_IN_LOAD: u64 = 470;
+/// At most one in this many people may be rejected. A large population has a few such people: person 95,903,585 has the
+/// insurance number 0000000000, which is a placeholder.
+const REJECTED_ONE_IN: u64 = 100_000;
 /// How often the log is archived, in milliseconds.
 const LOG_EVERY_MS: u64 = 1_000;
 /// The marker file that a node checks for before it writes to a backup directory.
 const MARKER: &str = "dancu-backup";
 
-/// Fails early if the disk is too small for this many copies of the data.
+/// Fails early if the disk is too small for the load, or for this many copies of the data.
 pub fn check_disk_space(folder: &Path, people: u64, copies: u64) -> Result<(), String> {
     let disk = dancu::machine::disk_space(folder).map_err(|e| format!("{}: {e}", folder.display()))?;
-    let (free, needed) = (disk.free, people * copies * BYTES_PER_PERSON);
+    let (free, needed) = (disk.free, people * BYTES_PER_PERSON_IN_LOAD.max(copies * BYTES_PER_PERSON));
     if free >= needed {
         return Ok(());
     }
@@ -114,9 +120,12 @@ async fn load_on(
         }
     };
     let seconds = begun.elapsed().as_secs_f64();
-    let summary = answer(&output)?;
-    if summary["created"] != people {
-        return Err(format!("not all of {people} people were loaded: {summary}"));
+    // A load that rejects a row prints its summary too, but exits with 1.
+    let summary = serde_json::from_slice::<Value>(&output.stdout).or_else(|_| answer(&output))?;
+    let created = summary["created"].as_u64().unwrap_or_default();
+    note(&format!("loaded {created} of {people} people in {seconds:.1} s"));
+    if created < people - people / REJECTED_ONE_IN {
+        return Err(format!("too few of {people} people were loaded: {summary}"));
     }
     let mut dancu = Dancu::existing(fleet, people, issuer);
     start(&mut dancu, first).await?;
@@ -136,13 +145,18 @@ impl Loaded {
 
 /// Starts a stopped node, and waits until it is ready.
 pub async fn start(dancu: &mut Dancu, place: usize) -> Result<(), String> {
-    dancu.fleet.nodes[place].start().map_err(|e| e.to_string())?;
+    let node = &mut dancu.fleet.nodes[place];
+    // This wait ends at once if the process exits.
+    node.start().and_then(|()| node.wait_serving(TIMEOUT)).map_err(|e| e.to_string())?;
     dancu.ready(place, TIMEOUT).await
 }
 
-/// Stops the first node and starts it again, with empty caches.
+/// Stops the first node, if it runs, and starts it again, with empty caches.
 pub async fn restart(dancu: &mut Dancu) -> Result<(), String> {
-    dancu.fleet.nodes[0].stop(TIMEOUT).map_err(|e| e.to_string())?;
+    let node = &mut dancu.fleet.nodes[0];
+    if node.started() {
+        node.stop(TIMEOUT).map_err(|e| e.to_string())?;
+    }
     start(dancu, 0).await
 }
 

@@ -56,7 +56,7 @@ pub struct Options {
     tls: bool,
 }
 
-/// Loads a node with this many people and runs the selected measurements. Fails if a load fails.
+/// Loads a node with this many people and runs the selected measurements. Fails only if a load fails.
 pub async fn measure(folder: &Path, people: u64, pace: &Pace, options: &Options) -> Result<Outcome, String> {
     let runs = |part| match options.parts.as_slice() {
         [] => part != Part::Postgres || people <= MEDIUM,
@@ -73,14 +73,15 @@ pub async fn measure(folder: &Path, people: u64, pace: &Pace, options: &Options)
     // PostgreSQL takes as much disk space as three nodes.
     let copies = 1 + if runs(Part::Postgres) { 3 } else { u64::from(runs(Part::Operations)) };
     check_disk_space(folder, people, copies)?;
-    step(&format!("generating and loading {people} people, and {SMALL} for comparison"));
+    step(&format!("generating and loading {SMALL} people for comparison, and then {people}"));
     let setup = Setup { tls: options.tls, ..Setup::default() };
+    // The small node comes first, so that a faulty setup fails before the long load.
+    let mut small = register::load_observed(&folder.join("small"), SMALL, setup).await?.0.dancu;
     let (mut grown, loaded) = register::load_observed(&folder.join("grown"), people, setup).await?;
     let peak = format!("{:.0} MB of memory", loaded.memory / 1e6);
     let row = Row::plain("dancu load, beside the generator", (loaded.seconds, Unit::Seconds), peak);
     found.add("load", Ok((vec![row], loaded.json())));
     found.add("restart", restart(&mut grown.dancu).await);
-    let mut small = register::load_observed(&folder.join("small"), SMALL, setup).await?.0.dancu;
 
     let place = folder.join("postgres");
     let postgres = runs(Part::Postgres).then(|| lookups::postgres(&place, people)).transpose();
@@ -93,14 +94,16 @@ pub async fn measure(folder: &Path, people: u64, pace: &Pace, options: &Options)
         if !is_run {
             continue;
         }
-        let when = match lookups::age(&grown.dancu, changes).await? {
+        let when = match lookups::age(&grown.dancu, changes, &mut found.troubles).await {
+            0 if changes > 0 => continue,
             0 => "after the load".to_owned(),
             changes => format!("after {changes} changes"),
         };
         step(&format!("lookups {when}"));
         found.add(&format!("cold {when}"), lookups::cold(&mut grown, &when).await);
-        let rates = lookups::rates([&grown.dancu, &small], postgres.as_ref(), pace, &when).await;
-        found.add(&format!("lookups {when}"), rates);
+        let both = [&grown.dancu, &small];
+        let rates = lookups::rates(both, postgres.as_ref(), pace, &when, &mut found.troubles).await;
+        found.add(&format!("lookups {when}"), Ok(rates));
         found.add(&format!("memory {when}"), memory(&grown.dancu, &format!("after the lookups {when}")));
     }
     drop(postgres);
@@ -109,14 +112,16 @@ pub async fn measure(folder: &Path, people: u64, pace: &Pace, options: &Options)
     if runs(Part::Operations) {
         found.add("history", history([&mut grown.dancu, &mut small]).await);
         drop(small);
-        operations(folder, grown.dancu, &mut found).await?;
+        let created = loaded.summary["created"].as_u64().unwrap_or(people);
+        if let Err(why) = operations(folder, grown.dancu, created, &mut found).await {
+            found.add("operations", Err(why));
+        }
     }
     Ok(found)
 }
 
-/// Measures the long operations.
-async fn operations(folder: &Path, mut grown: Dancu, found: &mut Outcome) -> Result<(), String> {
-    let people = grown.people;
+/// Measures the long operations on a node with this many people.
+async fn operations(folder: &Path, mut grown: Dancu, people: u64, found: &mut Outcome) -> Result<(), String> {
     step("statistics");
     let counted = statistics::count(&grown.client(AGENCY, 0)?, people).await;
     found
@@ -127,7 +132,7 @@ async fn operations(folder: &Path, mut grown: Dancu, found: &mut Outcome) -> Res
     step("a backup, and its restore");
     let backup = Backup::new(folder).await?;
     found.add("backup", base(&mut grown, &backup).await);
-    found.add("restore", restore(&mut grown, &backup).await);
+    found.add("restore", restore(&mut grown, people, &backup).await);
     Ok(())
 }
 
@@ -220,8 +225,8 @@ async fn base(grown: &mut Dancu, backup: &Backup) -> Measurement {
 }
 
 /// The time until a node with an empty data directory has restored the backup and is ready.
-async fn restore(dancu: &mut Dancu, backup: &Backup) -> Measurement {
-    let (people, lost) = (dancu.people, &mut dancu.fleet.nodes[0]);
+async fn restore(dancu: &mut Dancu, people: u64, backup: &Backup) -> Measurement {
+    let lost = &mut dancu.fleet.nodes[0];
     lost.stop(TIMEOUT).and_then(|_| lost.wipe()).map_err(|e| e.to_string())?;
     let place = empty_node(&mut dancu.fleet, "central-1b")?;
     let config = text(dancu.fleet.nodes[place].config_file()).to_owned();
