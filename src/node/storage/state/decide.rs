@@ -32,8 +32,8 @@ use super::position::Position;
 use super::requests::Requests;
 use super::rows::Rows;
 use super::tables::{
-    Row, Table, audit_log_key, history_key, holder_key, id_key, personal_id_key, policy_key,
-    receipt_keys_key, request_key, superseded_key,
+    Table, audit_log_key, history_key, holder_key, id_key, personal_id_key, policy_key, receipt_keys_key,
+    request_key, superseded_key,
 };
 use super::view::{Tables, record, version_of};
 use super::{compact, writes};
@@ -114,6 +114,7 @@ impl<'a, 't> EntryBuilder<'a, 't> {
             return Ok(vec![self.compact(request)?]);
         }
         let expires_at_ms = time_ms.saturating_add(batch.request_window_ms);
+        self.rows.reserve_writes(batch.commands.len());
         let mut replies = Vec::with_capacity(batch.commands.len());
         for (command, encoded) in commands.commands.iter().zip(&batch.commands) {
             if !replies.is_empty() && self.rows.bytes() > max_bytes {
@@ -253,7 +254,7 @@ impl<'a, 't> EntryBuilder<'a, 't> {
     /// Copies a replaced version to the history, and schedules its deletion.
     fn supersede(&mut self, previous: &PersonRow, by: &PersonRow) -> Result<(), StorageError> {
         let (uid, revision) = version_of(previous)?;
-        self.rows.put_current(&history_key(uid, revision), &previous.to_value());
+        self.rows.put_current(&history_key(uid, revision), previous);
         let superseded = SupersededRow { superseded_at_ms: by.written_at_ms };
         self.rows.put(&superseded_key(version_of(by)?.1, uid), &superseded);
         Ok(())

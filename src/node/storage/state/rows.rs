@@ -13,23 +13,48 @@
 //! Before the rows of a batch are passed to RocksDB, they are sorted by key. If several rows have the same key, only the last one
 //! is kept. This does not change the resulting tables, but it makes inserting into the memtable faster.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use dancu_proto::store::row_change::Change;
-use dancu_proto::store::{self, LogId, RowChange};
+use dancu_proto::store::{self, LogId, PersonRow, RowChange};
 use dancu_sha256::Sha256;
 use rocksdb::WriteBatch;
 
 use super::generation::Generation;
 use super::position::Position;
 use super::tables::{APPLIED_KEY, MEMBERSHIP_KEY, Row, Table};
+use crate::storage::codec;
+
+/// The operations on a row, as they are hashed.
+const PUT: u8 = 1;
+const DELETE: u8 = 0;
+
+/// The bytes that a row takes in the hash besides its key and its value.
+const FRAME_BYTES: usize = 2 + 2 * LENGTH_BYTES;
+
+/// The bytes of the length of a key or a value.
+const LENGTH_BYTES: usize = size_of::<u32>();
+
+/// Enough for nearly every encoded record.
+const RECORD_BYTES: usize = 1024;
+
+/// Enough for the rows of a typical write: two versions of a record, the reply and the audit record.
+const WRITE_BYTES: usize = 3 * RECORD_BYTES;
+
+/// The most writes for which room is reserved in advance.
+const MAX_RESERVED_WRITES: usize = 256;
 
 /// The rows to write, under construction.
 #[derive(Default)]
 pub(super) struct Rows {
     /// In the order of writing.
     rows: Vec<Pending>,
-    /// The keys and values of the rows.
+    /// The rows in the form in which they are hashed. Hashing an entry's rows in one piece is faster than hashing each part.
     bytes: Vec<u8>,
+    /// The offset in `bytes` of the current entry's first row.
+    entry_begin: usize,
+    /// The hash of what precedes the current entry's rows.
     hash: Sha256,
 }
 
@@ -47,16 +72,38 @@ impl Pending {
     fn key<'b>(&self, bytes: &'b [u8]) -> &'b [u8] {
         &bytes[self.begin..self.key_end]
     }
+
+    /// The offsets of the value; `None` if the row is deleted.
+    fn value(&self) -> Option<Range<usize>> {
+        self.value_end.map(|end| self.key_end + LENGTH_BYTES..end)
+    }
 }
 
 impl Rows {
     /// Size of the rows, including for each row its kind, its table and two lengths.
     pub fn bytes(&self) -> usize {
-        self.bytes.len() + 4 * self.rows.len()
+        self.bytes.len() - (FRAME_BYTES - 4) * self.rows.len()
+    }
+
+    /// Reserves room for the rows of this many typical writes, because a growing buffer is copied again and again.
+    pub fn reserve_writes(&mut self, writes: usize) {
+        self.bytes.reserve(writes.min(MAX_RESERVED_WRITES) * WRITE_BYTES);
+    }
+
+    /// Like [`Rows::reserve_writes`], for the rows that an entry carries.
+    pub fn reserve_changes(&mut self, changes: &[RowChange]) {
+        let value_bytes = |row: &RowChange| match &row.change {
+            Some(Change::Value(value)) => value.len(),
+            Some(Change::Current(_)) => RECORD_BYTES,
+            None => 0,
+        };
+        self.bytes.reserve(changes.iter().map(|row| FRAME_BYTES + row.key.len() + value_bytes(row)).sum());
+        self.rows.reserve(changes.len());
     }
 
     /// Starts an entry. The following rows belong to it.
     pub fn begin(&mut self, hash_before: &[u8; 32], entry: LogId) {
+        self.entry_begin = self.bytes.len();
         self.hash = Sha256::new();
         self.hash.update(hash_before);
         for part in [entry.term, entry.leader_id, entry.index] {
@@ -66,69 +113,74 @@ impl Rows {
 
     /// Completes the entry and returns the hash after it.
     pub fn end(&mut self) -> [u8; 32] {
-        std::mem::take(&mut self.hash).finalize()
+        let begin = std::mem::replace(&mut self.entry_begin, self.bytes.len());
+        std::mem::take(&mut self.hash).chain_update(&self.bytes[begin..]).finalize()
     }
 
     /// Writes a message as a row.
     pub fn put<R: Row>(&mut self, key: &[u8], row: &R) {
-        self.put_value(R::TABLE, key, &row.to_value());
+        let row = self.frame(R::TABLE, PUT, key, |bytes| codec::encode_onto(bytes, row));
+        self.rows.push(row);
     }
 
     /// Writes an encoded row.
     pub fn put_value(&mut self, table: Table, key: &[u8], value: &[u8]) {
-        self.chain(table, 1, key, value);
-        let (begin, key_end) = self.push_key(key);
-        self.bytes.extend_from_slice(value);
-        let value_end = Some(self.bytes.len());
-        self.rows.push(Pending { table, begin, key_end, value_end, is_current: false });
+        let row = self.frame(table, PUT, key, |bytes| bytes.extend_from_slice(value));
+        self.rows.push(row);
     }
 
     /// Copies a person's current record into the history. Call it before the record is replaced.
-    pub fn put_current(&mut self, key: &[u8], value: &[u8]) {
-        self.put_value(Table::History, key, value);
-        self.rows.last_mut().expect("it was just put").is_current = true;
+    pub fn put_current(&mut self, key: &[u8], record: &PersonRow) {
+        let row = self.frame(Table::History, PUT, key, |bytes| codec::encode_onto(bytes, record));
+        self.rows.push(Pending { is_current: true, ..row });
     }
 
     /// Deletes a row.
     pub fn delete(&mut self, table: Table, key: &[u8]) {
-        self.chain(table, 0, key, &[]);
-        let (begin, key_end) = self.push_key(key);
-        self.rows.push(Pending { table, begin, key_end, value_end: None, is_current: false });
+        let row = self.frame(table, DELETE, key, |_| ());
+        self.rows.push(Pending { value_end: None, ..row });
     }
 
     /// All rows in the form sent to other nodes.
     pub fn into_changes(self) -> Vec<RowChange> {
         let bytes = Bytes::from(self.bytes);
         let change = |row: Pending| {
-            let value = |end| {
+            let value = |range: Range<usize>| {
                 if row.is_current {
                     Change::Current(store::Blank {})
                 } else {
-                    Change::Value(bytes.slice(row.key_end..end))
+                    Change::Value(bytes.slice(range))
                 }
             };
             RowChange {
                 table: row.table as u32,
                 key: bytes.slice(row.begin..row.key_end),
-                change: row.value_end.map(value),
+                change: row.value().map(value),
             }
         };
         self.rows.into_iter().map(change).collect()
     }
 
-    fn push_key(&mut self, key: &[u8]) -> (usize, usize) {
+    /// Appends a row to the buffer. `value` appends its value.
+    fn frame(
+        &mut self,
+        table: Table,
+        operation: u8,
+        key: &[u8],
+        value: impl FnOnce(&mut Vec<u8>),
+    ) -> Pending {
+        let length = |bytes: usize| u32::try_from(bytes).expect("a row is smaller than 4 GiB").to_be_bytes();
+        self.bytes.extend_from_slice(&[table as u8, operation]);
+        self.bytes.extend_from_slice(&length(key.len()));
         let begin = self.bytes.len();
         self.bytes.extend_from_slice(key);
-        (begin, self.bytes.len())
-    }
-
-    fn chain(&mut self, table: Table, kind: u8, key: &[u8], value: &[u8]) {
-        self.hash.update([table as u8, kind]);
-        for part in [key, value] {
-            let length = u32::try_from(part.len()).expect("a row is smaller than 4 GiB");
-            self.hash.update(length.to_be_bytes());
-            self.hash.update(part);
-        }
+        let key_end = self.bytes.len();
+        self.bytes.extend_from_slice(&[0; LENGTH_BYTES]);
+        let value_begin = self.bytes.len();
+        value(&mut self.bytes);
+        let value_end = self.bytes.len();
+        self.bytes[key_end..value_begin].copy_from_slice(&length(value_end - value_begin));
+        Pending { table, begin, key_end, value_end: Some(value_end), is_current: false }
     }
 
     /// Builds the write batch from the rows and the position that they lead to.
@@ -141,7 +193,7 @@ impl Rows {
         }
         // Stable: rows with the same key keep their order.
         rows.sort_by(|one, other| (one.table, one.key(&bytes)).cmp(&(other.table, other.key(&bytes))));
-        let mut batch = WriteBatch::with_capacity_bytes(bytes.len() + 16 * rows.len() + 512);
+        let mut batch = WriteBatch::with_capacity_bytes(bytes.len() + 6 * rows.len() + 512);
         for (position, row) in rows.iter().enumerate() {
             let key = row.key(&bytes);
             let again = |next: &Pending| next.table == row.table && next.key(&bytes) == key;
@@ -149,8 +201,8 @@ impl Rows {
                 continue;
             }
             let table = tables[row.table as usize];
-            match row.value_end {
-                Some(end) => batch.put_cf(table, key, &bytes[row.key_end..end]),
+            match row.value() {
+                Some(range) => batch.put_cf(table, key, &bytes[range]),
                 None => batch.delete_cf(table, key),
             }
         }
@@ -177,8 +229,62 @@ impl Written {
     /// The table, key and value of each row. The value is `None` for a deleted row. If a key occurs several times, the last one
     /// wins.
     pub fn rows(&self) -> impl Iterator<Item = (Table, &[u8], Option<&[u8]>)> {
-        self.rows.iter().map(|row| {
-            (row.table, row.key(&self.bytes), row.value_end.map(|end| &self.bytes[row.key_end..end]))
-        })
+        self.rows
+            .iter()
+            .map(|row| (row.table, row.key(&self.bytes), row.value().map(|range| &self.bytes[range])))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The hash of entry 3 of leader 2 in term 1, as the documentation of this module defines it.
+    fn chain_hash(before: [u8; 32], rows: &[(Table, u8, &[u8], &[u8])]) -> [u8; 32] {
+        let mut hash = Sha256::new().chain_update(before);
+        for part in [1_u64, 2, 3] {
+            hash.update(part.to_be_bytes());
+        }
+        for (table, operation, key, value) in rows {
+            hash.update([*table as u8, *operation]);
+            for part in [key, value] {
+                hash.update(u32::try_from(part.len()).unwrap().to_be_bytes());
+                hash.update(part);
+            }
+        }
+        hash.finalize()
+    }
+
+    #[test]
+    fn each_entry_hashes_its_own_rows_in_the_documented_form() {
+        let id = LogId { term: 1, leader_id: 2, index: 3 };
+        let record = PersonRow { written_at_ms: 7, ..PersonRow::default() };
+        let encoded = record.to_value();
+        let mut rows = Rows::default();
+        rows.begin(&[9; 32], id);
+        rows.put_current(b"old", &record);
+        rows.put(b"new", &record);
+        let first = rows.end();
+        assert_eq!(
+            first,
+            chain_hash(
+                [9; 32],
+                &[(Table::History, 1, b"old", &encoded), (Table::Person, 1, b"new", &encoded)]
+            )
+        );
+        rows.begin(&first, id);
+        rows.put_value(Table::RequestExpiry, b"empty", &[]);
+        rows.delete(Table::Request, b"gone");
+        assert_eq!(
+            rows.end(),
+            chain_hash(first, &[(Table::RequestExpiry, 1, b"empty", &[]), (Table::Request, 0, b"gone", &[])])
+        );
+
+        assert_eq!(rows.bytes(), "oldnewemptygone".len() + 2 * encoded.len() + 4 * 4);
+        let (keys, changes): (Vec<_>, Vec<_>) =
+            rows.into_changes().into_iter().map(|row| (row.key, row.change)).unzip();
+        assert_eq!(keys, ["old", "new", "empty", "gone"]);
+        let value = |bytes: &[u8]| Some(Change::Value(Bytes::copy_from_slice(bytes)));
+        assert_eq!(changes, [Some(Change::Current(store::Blank {})), value(&encoded), value(&[]), None]);
     }
 }
