@@ -322,7 +322,7 @@ impl Replica {
             let _stage = trace::enter(Stage::Forwarding);
             let left = deadline.saturating_duration_since(Instant::now());
             // The call's own timeout fires slightly after `deadline`, too late to tell the client what it means for the write.
-            let forwarded = self.calls.forward(&member, command.clone(), left);
+            let forwarded = self.calls.forward(&member, command, left);
             let late = || ProposeError::Unknown("the leader did not answer in time".to_owned());
             tokio::time::timeout_at(deadline, forwarded).await.unwrap_or_else(|_| Err(late()))
         };

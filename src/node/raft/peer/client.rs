@@ -207,7 +207,7 @@ impl PeerCalls {
     pub async fn forward(
         &self,
         leader: &Member,
-        command: Command,
+        command: &Command,
         timeout: Duration,
     ) -> Result<Reply, ProposeError> {
         let mut request = timed(ForwardRequest { command: Some(command.encode_to_vec().into()) }, timeout);

@@ -34,19 +34,20 @@ pub(super) async fn propose(
     let encoded = request.into_inner().command;
     let command =
         decode_strict(encoded.ok_or_else(|| Status::invalid_argument("the request has no command"))?)?;
-    let context = command.context.clone().unwrap_or_default();
+    let (request_id, agency_id) = context_ids(&command);
     // Uses the same field names as the node that received the request, so that one search finds the log lines of both.
     let span = tracing::debug_span!(
         "forwarded",
         correlation_id = ids.correlation_id(),
         x_request_id = ids.x_request_id(),
         traceparent = ids.traceparent(),
-        request_id = context.request_id,
-        agency_id = context.agency_id
+        request_id,
+        agency_id
     );
     let proposing = async {
         trace::admitted(deadline);
-        trace::identify(&context.request_id, &context.agency_id);
+        let (request_id, agency_id) = context_ids(&command);
+        trace::identify(request_id, agency_id);
         tracing::debug!("a write forwarded by another node");
         replica.propose(command, deadline).await
     };
@@ -60,6 +61,14 @@ pub(super) async fn propose(
     });
     let reply = proposed.map_err(|error| refusal(&error))?;
     Ok(Response::new(ForwardResponse { reply: Some(reply) }))
+}
+
+/// The request id and the agency id of a command. They are empty for an internal command.
+fn context_ids(command: &Command) -> (&str, &str) {
+    command
+        .context
+        .as_ref()
+        .map_or(("", ""), |context| (context.request_id.as_str(), context.agency_id.as_str()))
 }
 
 /// Decodes the command, and rejects it if it has fields that this version does not know and would silently drop.
