@@ -224,8 +224,6 @@ pub struct ClientOptions {
     pub consent_id: String,
     /// The administrative procedure. Default: empty.
     pub procedure_code: String,
-    /// The number of the case or file to which the calls belong. Default: empty.
-    pub case_id: String,
 }
 
 impl Default for ClientOptions {
@@ -243,7 +241,6 @@ impl Default for ClientOptions {
             legal_basis: LegalBasis::Unspecified,
             consent_id: String::new(),
             procedure_code: String::new(),
-            case_id: String::new(),
         }
     }
 }
@@ -253,6 +250,8 @@ impl Default for ClientOptions {
 pub struct Client {
     endpoints: Arc<Endpoints>,
     options: Arc<ClientOptions>,
+    /// Not in the options, because a new field would break the struct literals of existing callers.
+    case_id: Arc<str>,
     cluster: Arc<KnownCluster>,
 }
 
@@ -264,13 +263,29 @@ impl Client {
     /// `FIELD_INVALID` when there is no endpoint or one is not `host:port`.
     pub fn connect(endpoints: Vec<String>, options: ClientOptions) -> Result<Self, ClientError> {
         let endpoints = Endpoints::new(endpoints, options.certificates.clone())?;
-        Ok(Self { endpoints: Arc::new(endpoints), options: Arc::new(options), cluster: Arc::default() })
+        Ok(Self {
+            endpoints: Arc::new(endpoints),
+            options: Arc::new(options),
+            case_id: "".into(),
+            cluster: Arc::default(),
+        })
     }
 
     /// Returns a client with different options, such as another purpose, officer or deadline. It shares this client's endpoints,
     /// certificates and connections, so the certificates in `options` do not change how it connects.
     pub fn with_options(&self, options: ClientOptions) -> Self {
         Self { options: Arc::new(options), ..self.clone() }
+    }
+
+    /// Returns a client whose calls state the number of the case or file to which they belong. An empty number states none. It
+    /// shares this client's connections, and [`Client::with_options`] keeps the number.
+    pub fn with_case_id(&self, case_id: &str) -> Self {
+        Self { case_id: case_id.into(), ..self.clone() }
+    }
+
+    /// The case number that this client states. Default: empty.
+    pub fn case_id(&self) -> &str {
+        &self.case_id
     }
 
     /// The options of this client.
@@ -294,7 +309,7 @@ impl Client {
             legal_basis: self.options.legal_basis.into(),
             consent_id: self.options.consent_id.clone(),
             procedure_code: self.options.procedure_code.clone(),
-            case_id: self.options.case_id.clone(),
+            case_id: self.case_id.to_string(),
             ..RequestContext::default()
         }
     }

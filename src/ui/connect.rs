@@ -176,13 +176,18 @@ impl Connect {
     pub fn client(&self) -> Result<Client, Failure> {
         // Tolerate a trailing comma in the list.
         let endpoints = self.endpoints.iter().filter(|address| !address.trim().is_empty()).cloned();
-        Ok(Client::connect(endpoints.collect(), self.options()?)?)
+        self.connect(endpoints.collect(), self.options()?)
     }
 
     /// Creates a client for a single node, with a timeout of at most `limit`.
     pub fn client_of(&self, address: &str, limit: Duration) -> Result<Client, Failure> {
         let options = ClientOptions { deadline: self.timeout().min(limit), ..self.options()? };
-        Ok(Client::connect(vec![address.to_owned()], options)?)
+        self.connect(vec![address.to_owned()], options)
+    }
+
+    fn connect(&self, endpoints: Vec<String>, options: ClientOptions) -> Result<Client, Failure> {
+        let case_id: String = self.case.trim().nfc().collect();
+        Ok(Client::connect(endpoints, options)?.with_case_id(&case_id))
     }
 
     /// Builds the client options.
@@ -201,7 +206,6 @@ impl Connect {
             legal_basis: self.basis.unwrap_or_default(),
             consent_id: self.consent.clone(),
             procedure_code: self.in_procedure.clone(),
-            case_id: self.case.trim().nfc().collect(),
             ..ClientOptions::default()
         })
     }

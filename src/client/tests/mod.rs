@@ -294,6 +294,29 @@ async fn endpoints_are_checked() {
     assert_eq!(client.endpoints(), ["[::1]:7001"]);
 }
 
+#[tokio::test]
+async fn case_number_is_stated_without_a_field_in_the_options() {
+    // A complete literal, as a program for release 0.3.0 may have.
+    let options = ClientOptions {
+        deadline: LONG,
+        attempt_timeout: LONG,
+        max_message_bytes: 1,
+        import_window: 1,
+        verify_window: 1,
+        certificates: Certificates::default(),
+        agency_id: String::new(),
+        officer_id: String::new(),
+        purpose: String::new(),
+        legal_basis: LegalBasis::Unspecified,
+        consent_id: String::new(),
+        procedure_code: String::new(),
+    };
+    let client = Client::connect(vec!["127.0.0.1:1".to_owned()], options.clone()).unwrap();
+    let in_case = client.with_case_id("HS-7");
+    let clients = [&client, &in_case, &in_case.with_options(options), &in_case.with_case_id("")];
+    assert_eq!(clients.map(|client| client.context().case_id), ["", "HS-7", "HS-7", ""]);
+}
+
 #[test]
 fn request_ids_are_short_and_unique() {
     let (a, b) = (request_id(), request_id());

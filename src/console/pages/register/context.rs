@@ -88,16 +88,15 @@ impl Context {
     /// Takes each value from the submitted form, or else from the console's options.
     pub fn of(entries: &FormData, client: &Client) -> Self {
         let options = client.options();
-        let basis = word(options.legal_basis).to_owned();
-        let stated = [
+        let stated: [&str; 6] = [
             &options.officer_id,
             &options.purpose,
-            &basis,
+            word(options.legal_basis),
             &options.procedure_code,
-            &options.case_id,
+            client.case_id(),
             &options.consent_id,
         ];
-        let mut context = stated.map(String::clone);
+        let mut context = stated.map(str::to_owned);
         for (name, value) in NAMES.iter().zip(&mut context) {
             if entries.has(name) {
                 entries.get(name).clone_into(value);
@@ -115,12 +114,11 @@ impl Context {
         let [officer_id, purpose, basis, procedure_code, case_id, consent_id] = self.values.clone();
         let legal_basis = named(&basis).unwrap_or_default();
         let options = client.options().clone();
-        client.with_options(ClientOptions {
+        client.with_case_id(&case_id).with_options(ClientOptions {
             officer_id,
             purpose,
             legal_basis,
             procedure_code,
-            case_id,
             consent_id,
             ..options
         })
