@@ -22,7 +22,7 @@ use dancu_ui::cluster::diagnosis::{Diagnosis, Finding, against_removal};
 use dancu_ui::cluster::status::{described, nodes_json};
 
 use self::members::{at, explain_wrong_address, read_status, resolve_node_id};
-use dancu_proto::cluster::{Member, StatusResponse};
+use dancu_proto::cluster::{Member, NodeStatus, StatusResponse};
 use dancu_ui::Failure;
 use dancu_ui::cluster::upgrade::Upgrade;
 use dancu_ui::connect::Connect;
@@ -255,16 +255,17 @@ async fn status(
     output: &Output,
 ) -> Result<ExitCode, Failure> {
     let StatusResponse { cluster_id, nodes } = read_status(connect, local).await?;
-    let diagnose = || match &nodes[..] {
+    let now = dancu_runtime::machine::now_ms();
+    let diagnose = |of_cluster: fn(&[NodeStatus], u64) -> Diagnosis| match &nodes[..] {
         [node] if local => Diagnosis::of_node(node),
-        nodes => Diagnosis::of(nodes),
+        nodes => of_cluster(nodes, now),
     };
-    let (diagnosis, backup) = (diagnose(), BackupHealth::of(&nodes));
+    let (diagnosis, backup) = (diagnose(Diagnosis::at), BackupHealth::of(&nodes));
     output.result(
         || {
             json!({
                 "finding": diagnosis.finding.word(),
-                "summary": within(Language::En, diagnose).text,
+                "summary": within(Language::En, || diagnose(Diagnosis::of_problems)).text,
                 "cluster_id": cluster_id,
                 "backup": (!local).then(|| backup.word()),
                 "upgrade": Upgrade::of(&nodes).map(|upgrade| upgrade.json()),
@@ -306,7 +307,7 @@ fn members_text(members: &[Member]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use dancu_proto::cluster::{BackupStatus, NodeState, NodeStatus};
+    use dancu_proto::cluster::{BackupStatus, NodeState};
 
     use super::*;
 

@@ -101,4 +101,9 @@ async fn stopped_and_absent_backups_are_in_the_first_line_of_the_status() {
         let (code, out, err) = run([&["cluster", "status", "-e", &endpoint], flags].concat());
         assert!(code == expected && out.starts_with("all well: 1 nodes, but NO BACKUP"), "{out}{err}");
     }
+    let status = json(&mut dancu(["--json", "cluster", "status", "--check", "-e", &endpoint]), 0);
+    assert_eq!(
+        ["finding", "summary", "backup"].map(|key| &status[key]),
+        ["well", "all well: 1 nodes", "absent"]
+    );
 }

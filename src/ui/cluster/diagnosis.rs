@@ -92,15 +92,10 @@ impl Diagnosis {
 
     /// Like [`Diagnosis::of`], at a time in milliseconds since the Unix epoch.
     pub fn at(nodes: &[NodeStatus], now_ms: u64) -> Self {
-        let service = Self::of_service(nodes);
-        if nodes.first().is_none_or(|asked| asked.removed || asked.state() == NodeState::Waiting) {
-            return service;
+        let diagnosis = Self::of_problems(nodes, now_ms);
+        if !is_asked_a_member(nodes) {
+            return diagnosis;
         }
-        let stopped = names(backup::stopped(nodes)).map(|nodes| localize(m::HealthBackupStopped { nodes }));
-        let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
-        let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
-        let diagnosis =
-            service.and(stopped).and(failing).and(certificate).and(nodes.iter().find_map(wrong_setting));
         match (BackupHealth::of(nodes), diagnosis.finding) {
             (BackupHealth::Absent, Finding::Well) => {
                 Self::new(Finding::Well, localize(m::HealthWellWithoutBackup { count: nodes.len() }))
@@ -111,6 +106,19 @@ impl Diagnosis {
             }
             _ => diagnosis,
         }
+    }
+
+    /// Like [`Diagnosis::at`], with the same finding, but without the remark that no node writes a backup. JSON output has a
+    /// separate field for that, and programs compare its summary with `all well: N nodes`.
+    pub fn of_problems(nodes: &[NodeStatus], now_ms: u64) -> Self {
+        let service = Self::of_service(nodes);
+        if !is_asked_a_member(nodes) {
+            return service;
+        }
+        let stopped = names(backup::stopped(nodes)).map(|nodes| localize(m::HealthBackupStopped { nodes }));
+        let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
+        let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
+        service.and(stopped).and(failing).and(certificate).and(nodes.iter().find_map(wrong_setting))
     }
 
     /// Diagnoses whether the nodes serve calls, without regard to backups and expiry dates.
@@ -160,6 +168,11 @@ impl Diagnosis {
         }
         degraded(nodes, spare, &[missing, stalled].concat())
     }
+}
+
+/// Whether the contacted node belongs to a cluster.
+fn is_asked_a_member(nodes: &[NodeStatus]) -> bool {
+    nodes.first().is_some_and(|asked| !asked.removed && asked.state() != NodeState::Waiting)
 }
 
 /// Lists the names of nodes; `None` if there are none.

@@ -261,6 +261,7 @@ fn cluster_without_a_backup_is_told_so() {
     cluster[0].backup_node_ids = vec![4];
     let expected = "all well: 4 nodes, but NO BACKUP: set [backup] on one node".to_owned();
     assert_eq!(judged(&cluster), (Finding::Well, "absent", expected));
+    assert_eq!(Diagnosis::of_problems(&cluster, 0).text, "all well: 4 nodes");
     cluster[3].backup = Some(backup(""));
     assert_eq!(judged(&cluster), (Finding::Well, "current", "all well: 4 nodes".to_owned()));
 
@@ -268,6 +269,7 @@ fn cluster_without_a_backup_is_told_so() {
     "no leader".clone_into(&mut cluster[2].not_ready);
     let expected = "n3 is not ready: see below. NO BACKUP: set [backup] on one node".to_owned();
     assert_eq!(judged(&cluster), (Finding::Trouble, "absent", expected));
+    assert_eq!(Diagnosis::of_problems(&cluster, 0).text, "n3 is not ready: see below");
     let (_, word, text) = judged(&nodes(&[Leader], &[Gone]));
     assert!(word == "unknown" && text.ends_with(". No running node writes a backup"), "{text}");
     assert!(!judged(&nodes(&[Waiting], &[])).2.contains("backup"));
