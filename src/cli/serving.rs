@@ -128,7 +128,7 @@ fn certificates(config: &NodeConfig) -> Result<Option<Arc<Tls>>, Failure> {
         warn_of_plaintext("clients are served", "ask for anything", "client_tls", config.client_listen);
         return Ok(None);
     };
-    let tls = Tls::load_listener(folder, &config.name, TrustDomain::Clients);
+    let tls = Tls::start_listener(folder, &config.name, TrustDomain::Clients);
     let tls = tls.map_err(|error| Failure::Input(localize(error.message())))?;
     Ok(Some(Arc::new(tls.admitting_tls_1_2(config.client_tls_1_2))))
 }

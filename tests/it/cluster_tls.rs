@@ -91,15 +91,10 @@ async fn cluster_tls_certificates_change_without_a_restart() {
     })
     .await;
     cluster.node(3).kill().unwrap();
-    // A node does not start with a list that revokes its own certificate, but a thief would delete that list.
-    cluster.node(3).start().unwrap();
-    let said = cluster.node(3).wait_serving(TIMEOUT).unwrap_err().to_string();
+    // The node starts although its own list revokes it, as in earlier releases. Only the check fails.
+    let checked = dancu::raft::Node::check_certificates_and_keys(cluster.node(3).config());
+    let said = checked.unwrap_err().to_string();
     assert!(said.contains("is revoked in"), "{said}");
-    cluster.node(3).kill().unwrap();
-    let config = cluster.node(3).config().clone();
-    for folder in [config.client_tls, config.peer_tls] {
-        std::fs::remove_file(folder.unwrap().join("revoked.pem")).unwrap();
-    }
     // New connections are rejected only once the other nodes have reloaded the revocation list, so restart the node until that
     // happens.
     eventually("a node whose certificate was taken back is refused", TIMEOUT, async || {

@@ -20,11 +20,11 @@ impl StartError {
 }
 
 impl Node {
-    /// Checks the certificates and master keys of a configuration as a start would, but changes no file and opens no port. Runs
-    /// the key commands, and blocks. Returns one line for each thing that it checked, and one for each warning.
+    /// Checks the certificates and master keys of a configuration more strictly than a start, but changes no file and opens no
+    /// port. Runs the key commands, and blocks. Returns one line for each thing that it checked, and one for each warning.
     ///
     /// # Errors
-    /// The error with which the node would fail to start.
+    /// The error with which the node would fail to start, or a flaw in its certificate files that it would only log.
     pub fn check_certificates_and_keys(
         config: &NodeConfig,
     ) -> Result<(Vec<String>, Vec<String>), StartError> {

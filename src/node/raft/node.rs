@@ -110,7 +110,7 @@ impl Node {
     /// # Errors
     /// [`StartError`]. Nothing on disk is damaged.
     pub async fn start(config: NodeConfig, metrics: Arc<Metrics>) -> Result<Arc<Self>, StartError> {
-        let load = |dir| Tls::load_listener(dir, &config.name, TrustDomain::Peers);
+        let load = |dir| Tls::start_listener(dir, &config.name, TrustDomain::Peers);
         let tls = config.peer_tls.as_deref().map(load).transpose()?;
         // A waiting node does not use the master keys yet. Check them now, or an error would only surface when it joins a
         // cluster.

@@ -122,6 +122,28 @@ impl File {
     fn lists(&self) -> Result<Vec<CertificateRevocationListDer<'static>>, TlsError> {
         revocation::parse(&self.bytes).map_err(|why| self.unusable(why))
     }
+
+    /// The lists that can be read, and what is wrong with the rest of the file.
+    fn readable_lists(
+        &self,
+    ) -> Result<(Vec<CertificateRevocationListDer<'static>>, Option<TlsError>), TlsError> {
+        let flaw = match self.lists() {
+            Ok(lists) => return Ok((lists, None)),
+            Err(flaw) => flaw,
+        };
+        match CertificateRevocationListDer::pem_slice_iter(&self.bytes).collect::<Result<Vec<_>, _>>() {
+            Ok(lists) => Ok((lists, Some(flaw))),
+            Err(_) => Err(flaw),
+        }
+    }
+}
+
+/// What is wrong with files that can be loaded nonetheless.
+pub(super) struct Flaws {
+    /// Why the file of revocation lists may not revoke what it should.
+    pub lists: Option<TlsError>,
+    /// Why others may reject the certificate at this time.
+    pub certificate: Option<TlsError>,
 }
 
 /// The content of the files.
@@ -158,25 +180,24 @@ impl Content {
         })
     }
 
-    /// Parses and validates the files. Also returns the reason why others would reject the certificate at this time, if there is
-    /// one. The caller decides whether that is an error.
-    pub fn load(&self, purpose: Purpose<'_>) -> Result<(Loaded, Option<TlsError>), TlsError> {
+    /// Parses and validates the files. The caller decides whether a flaw is an error.
+    pub fn load(&self, purpose: Purpose<'_>) -> Result<(Loaded, Flaws), TlsError> {
         let certificates = self.certificate.certificates()?;
         let (certificate, presented) = (&certificates[0], &certificates[1..]);
-        let holder = profile::check_contents(self, certificate, purpose)?;
+        let (holder, lacking) = profile::check_contents(self, certificate, purpose)?;
         let provider = Arc::new(ring::default_provider());
         let certified = self.certified_key(certificates.clone(), &provider)?;
 
         let authorities = self.authority.certificates()?;
-        let lists = self.revoked.lists()?;
-        if lists.is_empty() && !self.revoked.is_absent && purpose.listener.is_some() {
-            return Err(self.revoked.unusable(
+        let (lists, mut flaw) = self.revoked.readable_lists()?;
+        if flaw.is_none() && lists.is_empty() && !self.revoked.is_absent && purpose.listener.is_some() {
+            flaw = Some(self.revoked.unusable(
                 "it is empty, or a link to a missing file. Copy the CAs' revocation lists into it, or remove it if there are none",
             ));
         }
         let verifier = Verifier::new(&authorities, &lists, &provider).map_err(|part| match part {
             Unusable::Authority(why) => self.authority.unusable(why),
-            Unusable::List(why) => self.revoked.unusable(why),
+            Unusable::List(why) => flaw.take().unwrap_or_else(|| self.revoked.unusable(why)),
         })?;
         let verifier = Arc::new(verifier);
 
@@ -191,6 +212,7 @@ impl Content {
                 Some(error @ Error::InvalidCertRevocationList(_)) => return Err(identity.explain(&error)),
                 error => identity.check_expiry(now).err().or(error.map(|error| identity.explain(&error))),
             };
+        let rejected = rejected.or(lacking);
 
         let unusable = |error: Error| self.key.unusable(error);
         let server = |versions: &[&'static SupportedProtocolVersion]| {
@@ -207,12 +229,12 @@ impl Content {
             authorities: authorities.len() as u64,
             problem: rejected.as_ref().map(ToString::to_string),
         };
-        Ok((loaded, rejected))
+        Ok((loaded, Flaws { lists: flaw, certificate: rejected }))
     }
 
     /// Checks that these files do not readmit revoked certificates by dropping or rolling back a list that is in use.
     pub fn check_lists_are_kept(&self, in_use: &Self) -> Result<(), TlsError> {
-        let (before, after) = (in_use.revoked.lists()?, self.revoked.lists()?);
+        let (before, after) = (in_use.revoked.readable_lists()?.0, self.revoked.readable_lists()?.0);
         revocation::check_kept(&before, &after, &self.authority.certificates()?)
             .map_err(|why| self.revoked.unusable(why))
     }

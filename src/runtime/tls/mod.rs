@@ -159,24 +159,41 @@ impl Tls {
     /// # Errors
     /// When a file is unusable. The error states the file, the problem and the remedy.
     pub fn load(folder: &Path, wanted: Option<&Principal>) -> Result<Self, TlsError> {
-        Self::load_for(folder, Purpose { holder: wanted, listener: None })
+        let (tls, flaws) = Self::load_for(folder, Purpose { holder: wanted, listener: None })?;
+        log_flaws(flaws.lists);
+        flaws.certificate.map_or(Ok(tls), Err)
     }
 
     /// Loads the files of a listener of the node `name`, and checks that other parties will accept its certificate.
     ///
     /// # Errors
-    /// As for [`Tls::load`], and when the certificate or its chain lacks something that this listener needs.
+    /// As for [`Tls::load`], and when the certificate or its chain lacks something that this listener needs, or the
+    /// revocation lists cannot all be read.
     pub fn load_listener(folder: &Path, name: &str, listener: TrustDomain) -> Result<Self, TlsError> {
-        Self::load_for(folder, Purpose { holder: Some(&Principal::node(name)), listener: Some(listener) })
+        let purpose = Purpose { holder: Some(&Principal::node(name)), listener: Some(listener) };
+        let (tls, flaws) = Self::load_for(folder, purpose)?;
+        flaws.lists.or(flaws.certificate).map_or(Ok(tls), Err)
     }
 
-    fn load_for(folder: &Path, purpose: Purpose<'_>) -> Result<Self, TlsError> {
-        let content = files::Content::read(folder)?;
-        let (loaded, rejected) = content.load(purpose)?;
-        if let Some(error) = rejected {
-            return Err(error);
+    /// Like [`Tls::load_listener`], for a node that is starting. It only logs the flaws with which a node may still serve,
+    /// because earlier releases started with them: a revoked certificate, a chain that it cannot verify, or unreadable lists.
+    ///
+    /// # Errors
+    /// As for [`Tls::load`], and when the certificate lacks a name or an extended key usage that this listener needs.
+    pub fn start_listener(folder: &Path, name: &str, listener: TrustDomain) -> Result<Self, TlsError> {
+        let purpose = Purpose { holder: Some(&Principal::node(name)), listener: Some(listener) };
+        let (tls, flaws) = Self::load_for(folder, purpose)?;
+        match flaws.certificate {
+            Some(expired) if tls.ends().certificate <= files::now() => return Err(expired),
+            certificate => log_flaws(flaws.lists.into_iter().chain(certificate)),
         }
-        Ok(Self {
+        Ok(tls)
+    }
+
+    fn load_for(folder: &Path, purpose: Purpose<'_>) -> Result<(Self, files::Flaws), TlsError> {
+        let content = files::Content::read(folder)?;
+        let (loaded, flaws) = content.load(purpose)?;
+        let tls = Self {
             folder: folder.to_owned(),
             holder: loaded.holder.clone(),
             listener: purpose.listener,
@@ -185,7 +202,8 @@ impl Tls {
             seen: Mutex::new(Seen { in_use: content, rejected: None }),
             rejection: Mutex::default(),
             open: Mutex::default(),
-        })
+        };
+        Ok((tls, flaws))
     }
 
     /// Sets whether a listener also admits clients that support only TLS 1.2.
@@ -241,14 +259,18 @@ impl Tls {
     }
 
     /// Refuses a new certificate that others would reject. If the certificate is the one in use, the other files are accepted
-    /// anyway: a node must apply a revocation list even if that list revokes its own intermediate CA.
+    /// anyway: a node must apply a revocation list even if that list revokes its own intermediate CA. Likewise, a flaw in the
+    /// lists that are already in use does not block a renewal.
     fn load_changed(&self, content: &files::Content, in_use: &files::Content) -> Result<Loaded, TlsError> {
-        let (loaded, rejected) =
+        let (loaded, flaws) =
             content.load(Purpose { holder: Some(&self.holder), listener: self.listener })?;
+        if let Some(error) = flaws.lists.filter(|_| content.revoked != in_use.revoked) {
+            return Err(error);
+        }
         if self.listener.is_some() {
             content.check_lists_are_kept(in_use)?;
         }
-        match rejected {
+        match flaws.certificate {
             Some(error) if content.certificate != in_use.certificate => return Err(error),
             Some(error) => tracing::error!(%error, "others will reject the certificate in use"),
             None => {}
@@ -383,6 +405,12 @@ impl Tls {
                 std::future::ready(secured.ok().map(Ok))
             },
         )
+    }
+}
+
+fn log_flaws(flaws: impl IntoIterator<Item = TlsError>) {
+    for error in flaws {
+        tracing::error!(%error, "continuing with faulty certificate files: correct them");
     }
 }
 

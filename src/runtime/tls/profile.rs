@@ -31,12 +31,13 @@ pub(super) struct Purpose<'a> {
     pub listener: Option<TrustDomain>,
 }
 
-/// Checks the names and key usages of a certificate, and returns its subject.
+/// Checks the names and key usages of a certificate, and returns its subject. Also returns what it lacks only for
+/// other TLS libraries: rustls ignores `keyUsage`.
 pub(super) fn check_contents(
     content: &Content,
     certificate: &CertificateDer<'_>,
     purpose: Purpose<'_>,
-) -> Result<Principal, TlsError> {
+) -> Result<(Principal, Option<TlsError>), TlsError> {
     let file = &content.certificate;
     let (_, parsed) = parse_x509_certificate(certificate).map_err(|error| file.unusable(error))?;
     if parsed.is_ca() {
@@ -65,9 +66,15 @@ pub(super) fn check_contents(
     }
     lacking.extend(lacking_hosts(certificate, holder, purpose.listener));
     lacking.extend(lacking_usages(&parsed, holder, purpose.listener));
+    let is_usable = lacking.is_empty();
+    let basic = parsed.key_usage().ok().flatten().map(|extension| extension.value);
+    if purpose.listener.is_some() && basic.is_some_and(|usage| !usage.digital_signature()) {
+        lacking.push("digitalSignature in keyUsage".to_owned());
+    }
+    let error = || file.unusable(format!("the certificate lacks {}. {MANUAL}", lacking.join("; ")));
     match found {
-        Ok(found) if lacking.is_empty() => Ok(found),
-        _ => Err(file.unusable(format!("the certificate lacks {}. {MANUAL}", lacking.join("; ")))),
+        Ok(found) if is_usable => Ok((found, (!lacking.is_empty()).then(error))),
+        _ => Err(error()),
     }
 }
 
@@ -98,7 +105,7 @@ pub(super) fn covers(certificate: &CertificateDer<'_>, host: &str) -> bool {
     }
 }
 
-/// A certificate without one of the two extensions is not restricted by it.
+/// A certificate without the extension is not restricted by it.
 fn lacking_usages(
     certificate: &X509Certificate<'_>,
     holder: Option<&Principal>,
@@ -108,11 +115,9 @@ fn lacking_usages(
         listener == Some(TrustDomain::Peers) || !matches!(holder, Some(Principal::Node(_)) | None);
     let is_server = listener.is_some();
     let extended = certificate.extended_key_usage().ok().flatten().map(|extension| extension.value);
-    let basic = certificate.key_usage().ok().flatten().map(|extension| extension.value);
     let usages = [
         (is_server && extended.is_some_and(|usage| !usage.server_auth), "serverAuth in extendedKeyUsage"),
         (is_client && extended.is_some_and(|usage| !usage.client_auth), "clientAuth in extendedKeyUsage"),
-        (is_server && basic.is_some_and(|usage| !usage.digital_signature()), "digitalSignature in keyUsage"),
     ];
     usages.into_iter().filter(|(is_lacking, _)| *is_lacking).map(|(_, usage)| usage.to_owned()).collect()
 }

@@ -129,7 +129,7 @@ async fn reload_closes_exactly_the_revoked_connections() {
         pki.revoke("other", "root");
         assert_eq!(open_after_list_of("root"), [true, true, false, false]);
         meet(&a, &d, Some("a")).await.unwrap_err();
-        // The node applies the list although its own certificate is affected, but would not start with it.
+        // The node applies the list although its own certificate is affected, but the check fails.
         pki.revoke("issuing", "root");
         assert_eq!(open_after_list_of("root"), [false; 4]);
         let error = Tls::load_listener(&pki.at("a"), "a", TrustDomain::Peers).unwrap_err().to_string();
@@ -317,6 +317,56 @@ fn own_certificate_that_others_reject_is_reported_until_it_is_replaced() {
     assert!(problem().unwrap().contains("is revoked in"));
     peer(&pki, "a", "issuing");
     assert_eq!(problem(), None);
+}
+
+#[tokio::test]
+async fn node_starts_and_renews_with_a_flawed_list_that_the_check_refuses() {
+    let pki = Pki::new(EC_PKCS8);
+    let (b, file) = (peer(&pki, "b", "issuing"), pki.at("a/revoked.pem"));
+    for (content, words) in [
+        (Some(""), "it is empty"),
+        (Some("# none"), "no revocation list"),
+        (Some("\u{1}"), "binary"),
+        (None, "link"),
+    ] {
+        peer(&pki, "a", "issuing");
+        content.map_or_else(|| symlink("missing", &file), |content| fs::write(&file, content)).unwrap();
+        assert_refused(&pki, TrustDomain::Peers, &[words]);
+        Tls::load(&pki.at("a"), None).unwrap();
+        let a = Arc::new(Tls::start_listener(&pki.at("a"), "a", TrustDomain::Peers).unwrap());
+        meet(&a, &b, Some("a")).await.unwrap();
+
+        pki.issue("a", "issuing", &node("a"), 2 * YEAR);
+        let renewed = pki.directory("renewed", &["a", "issuing"], &["root"]);
+        for name in ["tls.crt", "tls.key"] {
+            fs::copy(renewed.join(name), pki.at("a").join(name)).unwrap();
+        }
+        assert_eq!((a.reload().unwrap(), a.expires()), (true, pki.time(2 * YEAR)), "{words}");
+        fs::remove_file(&file).unwrap();
+    }
+}
+
+#[test]
+fn node_starts_with_a_flawed_certificate_unless_it_has_expired() {
+    let (pki, good) = (Pki::new(EC_PKCS8), node("a"));
+    let start = || Tls::start_listener(&pki.at("a"), "a", TrustDomain::Clients);
+    let assert_only_reported = |words: &str| {
+        assert_refused(&pki, TrustDomain::Clients, &[words]);
+        assert!(start().unwrap().problem().unwrap().contains(words), "{words}");
+    };
+    pki.issue("a", "issuing", &good.replace("digitalSignature", "keyAgreement"), YEAR);
+    pki.directory("a", &["a", "issuing"], &["root"]);
+    assert_only_reported("digitalSignature");
+    pki.issue("a", "issuing", &good, YEAR);
+    pki.directory("a", &["a"], &["root"]);
+    assert_only_reported("its chain lacks");
+    pki.directory("a", &["a", "issuing"], &["root"]);
+    pki.revoke("a", "issuing");
+    fs::write(pki.at("a/revoked.pem"), pki.list("issuing", DAY)).unwrap();
+    assert_only_reported("is revoked in");
+    pki.issue("a", "root", &good, -DAY);
+    pki.directory("a", &["a"], &["root"]);
+    assert!(start().unwrap_err().to_string().contains("expired on"));
 }
 
 /// Asserts that the node `a` refuses its directory with an error that has all these words.
