@@ -25,18 +25,26 @@
 //!
 //! The node of an encrypted fixture had the master key [`MASTER_KEY`] and an audit log. Its two imports were the first 30 and the
 //! last 10 people of `dancu generate --seed 7 --count 40`, followed by `dancu person get --uid 1 --officer officer-4711`.
+//!
+//! `scripts/make-fixture` creates the fixture `audit_trail`, which has a data directory of cluster version 4 and its backup. An
+//! officer with a certificate and a daily limit registers, moves and reads two people, and another agency protects them. The
+//! snapshot has the first person, and only the Raft log has the second. The fixture also has the node's own output of
+//! `dancu cluster digest` and `dancu audit find`. Its protections last until 2399, and no retention period is set.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
+use dancu::cli::lab::fleet::Host;
 use dancu::config::{NodeConfig, Role};
+use dancu::domain::policy::PolicyKey;
 use dancu::metrics::Metrics;
 use dancu::proto::cluster::EncryptionState;
 use dancu::raft::{Node, ReadMode};
 use dancu::sha256::hex;
 use dancu::storage::files::write_atomically;
-use dancu_harness::{TIMEOUT, eventually};
+use dancu_harness::{Cluster, TIMEOUT, command, eventually};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
@@ -47,6 +55,9 @@ const REVISION: u64 = 40;
 
 /// The fixture from the second release (3ceb2a4).
 pub const SECOND_RELEASE: &str = "data_folder_second_release";
+
+/// The fixture with write records, an officer's count, protections and a backup of the audit trail.
+const AUDIT_TRAIL: &str = "audit_trail";
 
 /// Each fixture, the name of its node, and the output of `dancu cluster digest` before the node was killed: revision, people,
 /// hash.
@@ -175,6 +186,118 @@ async fn data_format_of_an_earlier_build_is_encrypted_with_a_master_key() {
             "{fixture}"
         );
     }
+}
+
+/// Reads the output of a command that was saved in a fixture.
+fn saved(fixture: &Path, name: &str) -> Value {
+    serde_json::from_slice(&std::fs::read(fixture.join(name)).unwrap()).unwrap()
+}
+
+/// Whether `found` has everything that `saved` has. A later build may add fields to its JSON.
+fn includes(found: &Value, saved: &Value) -> bool {
+    match (found, saved) {
+        (Value::Object(_), Value::Object(saved)) => saved.iter().all(|(key, it)| includes(&found[key], it)),
+        (Value::Array(found), Value::Array(saved)) => {
+            found.len() == saved.len() && found.iter().zip(saved).all(|(found, it)| includes(found, it))
+        }
+        _ => found == saved,
+    }
+}
+
+/// Starts a node process on a data directory.
+async fn serving(data: PathBuf) -> Cluster {
+    let host = Host::near(data);
+    let address = host.peer_address();
+    let cluster = Cluster::going_on(vec![host], |config| config.known_peers = Some(address));
+    cluster.ready(0).await;
+    cluster
+}
+
+/// Checks that a node has the audit records and the protections of [`AUDIT_TRAIL`].
+async fn has_trail_and_protections(cluster: &Cluster, fixture: &Path) {
+    let address = cluster.fleet.nodes[0].client_address();
+    let run = |words: &[&str]| command::json(command::dancu(words).args(["--json", "-e", &address]), 0);
+    let accesses = saved(fixture, "accesses.json");
+    let accesses = accesses["accesses"].as_array().unwrap();
+    // Six writes, three reads and the change of the policies.
+    assert_eq!(accesses.len(), 10);
+    for access in accesses {
+        let copies = async || {
+            let found = run(&["audit", "find", "--limit", "1000"]);
+            let copies = found["accesses"].as_array()?.iter().filter(|it| includes(it, access)).count();
+            (copies > 0).then_some(copies)
+        };
+        assert_eq!(eventually(&format!("the record {access}"), TIMEOUT, copies).await, 1, "{access}");
+    }
+    let proof = fixture.join("proof.json");
+    for record in ["1/3", "writes/5"] {
+        let proved = eventually("a signed checkpoint", TIMEOUT, async || {
+            let (code, out, _) = command::run(["audit", "prove", record, "--json", "-e", &address]);
+            (code == 0).then_some(out)
+        })
+        .await;
+        std::fs::write(&proof, proved).unwrap();
+        let (code, out, error) = command::run(["audit", "verify", proof.to_str().unwrap()]);
+        assert_eq!(code, 0, "{record}: {out}{error}");
+    }
+
+    let protection = json!({ "kind": "whereabouts", "decision": "1/QĐ-BV", "until": "2399-12-31" });
+    for (agency, home, protections, versions) in [
+        ("DESK", Value::Null, Value::Null, 1),
+        ("UNIT", json!({ "detail": "Số 12" }), json!([protection]), 3),
+    ] {
+        let tls = cluster.certified.issuer.agency(agency).unwrap();
+        let ask = |what, uid| run(&["person", what, "--uid", uid, "--tls", tls.to_str().unwrap()]);
+        let person = json!({
+            "birth_name": { "given": "Mai" }, "permanent_residence": home, "protections": protections,
+        });
+        let (read, history) = (ask("get", "1"), ask("history", "2"));
+        assert!(includes(&read["person"], &person), "{agency}: {read}");
+        assert_eq!(history["versions"].as_array().unwrap().len(), versions, "{agency}: {history}");
+    }
+    cluster.assert_no_errors();
+}
+
+/// Reads the officer's count from storage, because it no longer affects requests after its day.
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_cluster_version_4_keeps_its_digest_and_the_count_of_an_officer() {
+    let (_folder, fixture) = unpacked(AUDIT_TRAIL);
+    let node = start("central-1", &fixture.join("data")).await.unwrap();
+    let read = async || node.read(ReadMode::Linearizable, Instant::now() + TIMEOUT).await.ok();
+    let state = eventually("the only voter to lead", TIMEOUT, read).await.state;
+    let key =
+        PolicyKey::OfficerReads { agency: "DESK".into(), officer: "17".into(), policy: "limited".into() };
+    assert_eq!(state.view().officer_reads(&key).unwrap().unwrap().people, [1, 2]);
+    drop(state);
+    let digest = node.digest(6, Instant::now() + TIMEOUT).await.unwrap();
+    let found =
+        json!({ "revision": digest.revision, "persons": digest.persons, "sha256": hex(&digest.sha256) });
+    assert_eq!(found, saved(&fixture, "digest.json"));
+    node.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_cluster_version_4_keeps_its_audit_trail_and_protections() {
+    let (_folder, fixture) = unpacked(AUDIT_TRAIL);
+    has_trail_and_protections(&serving(fixture.join("data")).await, &fixture).await;
+}
+
+/// A restored node has no write log, so this test also reads the stored records of the writes.
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_a_backup_with_an_audit_trail_is_restored() {
+    let (_folder, fixture) = unpacked(AUDIT_TRAIL);
+    let (data, config) = (fixture.join("restored"), fixture.join("node.toml"));
+    let node = NodeConfig::loopback("central-1", Role::Central, &data);
+    std::fs::write(&config, node.to_toml().unwrap()).unwrap();
+    let mut restore = command::dancu(["--json", "restore", "backup", "--key", "backup.key", "--config"]);
+    let restored = command::json(restore.arg(config).current_dir(&fixture), 0);
+    let trail = json!({ "logs": [{ "node_id": 1, "first": 0, "size": 5, "signed": 5 }], "problems": [] });
+    let expected = json!({ "revision": 6, "persons": 2, "damaged_objects": [], "audit_trail": trail });
+    assert!(includes(&restored, &expected), "{restored}");
+
+    let cluster = serving(data).await;
+    assert!(cluster.only(0).confirm_recovery().await.unwrap());
+    has_trail_and_protections(&cluster, &fixture).await;
 }
 
 /// Overwrites bytes of a file.
