@@ -14,7 +14,12 @@ pub struct Clerk {
 impl Clerk {
     /// A clerk at a node.
     pub fn at(dev: &Dev, node: usize) -> Self {
-        Self { options: vec!["-e".to_owned(), dev.address(node)] }
+        Self::at_address(&dev.address(node))
+    }
+
+    /// A clerk at the node with this client address.
+    pub fn at_address(address: &str) -> Self {
+        Self { options: vec!["-e".to_owned(), address.to_owned()] }
     }
 
     /// Adds options to every command, such as another agency's certificate and purpose.
