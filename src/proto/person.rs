@@ -70,6 +70,13 @@ pub fn full_name(name: &PersonName) -> String {
 }
 
 pub fn joined<'a>(parts: impl IntoIterator<Item = &'a String>) -> String {
-    let parts = parts.into_iter().map(|part| part.trim()).filter(|part| !part.is_empty());
-    parts.collect::<Vec<_>>().join(" ")
+    // Enough for nearly every name.
+    let mut name = String::with_capacity(32);
+    for part in parts.into_iter().map(|part| part.trim()).filter(|part| !part.is_empty()) {
+        if !name.is_empty() {
+            name.push(' ');
+        }
+        name.push_str(part);
+    }
+    name
 }

@@ -349,7 +349,9 @@ fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
     };
     let mut found = None;
     person.texts(&mut |text| {
-        if text.bytes().all(|byte| byte == b' ' || byte.is_ascii_alphanumeric()) {
+        if text.chars().all(is_ordinary) {
+            found =
+                found.take().or_else(|| Legacy::of(text).map(|legacy| (text.clone(), written_in(legacy))));
             return;
         }
         for plain in [text::narrow, text::free] {
@@ -362,6 +364,11 @@ fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
     let Some((text, why)) = found else { return Ok(person) };
     let field = path_of(&serde_json::json!(person), &text).unwrap_or_default();
     Err(reject(ErrorReason::NameCharset, field, why))
+}
+
+/// Whether a character needs no cleaning and cannot stand for a lost letter. Nearly all text has only such characters.
+fn is_ordinary(c: char) -> bool {
+    c != '?' && matches!(c, ' '..='~' | '\u{C0}'..='\u{24F}' | '\u{1E00}'..='\u{1EFF}')
 }
 
 /// The path at which a string occurs in a JSON value.
@@ -423,6 +430,15 @@ mod tests {
         let (birth_date, credentials) = (Some(day([1990, 5, 17])), vec![paper]);
         let person = Person { residence_file_no: file.into(), birth_date, credentials, ..Person::default() };
         plausible(&person, &day([2026, 1, 31])).map_err(|why| why.field)
+    }
+
+    #[test]
+    fn ordinary_characters_need_no_cleaning() {
+        for c in ('\0'..=char::MAX).filter(|c| is_ordinary(*c)) {
+            let word = format!("a{c}a");
+            assert!(text::narrow(&word) == word && text::free(&word) == word, "{c:?}");
+            assert!(!has_lost_letters(&word), "{c:?}");
+        }
     }
 
     #[test]

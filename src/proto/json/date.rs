@@ -12,8 +12,19 @@ use crate::registry::PartialDate;
 /// The deserialization error for a string that is not a date, in its released wording.
 pub const DATE_EXPECTED: &str = "expected a date as YYYY-MM-DD, YYYY-MM or YYYY";
 
+const DIGITS: [u8; 10] = *b"0123456789";
+
 impl fmt::Display for PartialDate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Self { year: year @ 0..=9999, month: month @ 1..=99, day: day @ 1..=99 } = *self {
+            // A record has many whole dates, and this is faster than padded formatting.
+            let mut text = *b"0000-00-00";
+            for (at, number) in [(0, year / 100), (2, year % 100), (5, month), (8, day)] {
+                text[at] = DIGITS[number as usize / 10];
+                text[at + 1] = DIGITS[number as usize % 10];
+            }
+            return f.write_str(std::str::from_utf8(&text).map_err(|_| fmt::Error)?);
+        }
         write!(f, "{:04}", self.year)?;
         if self.month != 0 {
             write!(f, "-{:02}", self.month)?;
@@ -67,5 +78,26 @@ impl<'de> Deserialize<'de> for PartialDate {
             }
         }
         from.deserialize_str(DateVisitor)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn dates_are_padded_and_omit_unknown_parts() {
+        for ([year, month, day], expected) in [
+            ([1990, 5, 17], "1990-05-17"),
+            ([2008, 12, 3], "2008-12-03"),
+            ([7, 1, 1], "0007-01-01"),
+            ([9999, 99, 99], "9999-99-99"),
+            ([1990, 5, 0], "1990-05"),
+            ([1990, 0, 0], "1990"),
+            ([10_000, 1, 1], "10000-01-01"),
+            ([1990, 100, 100], "1990-100-100"),
+        ] {
+            assert_eq!(PartialDate { year, month, day }.to_string(), expected);
+        }
     }
 }

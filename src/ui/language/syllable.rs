@@ -50,7 +50,7 @@ pub fn is_syllable(word: &str) -> bool {
             plain.push(c);
         }
     }
-    let plain: String = plain.nfc().collect();
+    let plain: String = if plain.is_ascii() { plain } else { plain.nfc().collect() };
     let stopped = ["c", "ch", "k", "p", "t"].iter().any(|coda| plain.ends_with(coda));
     if stopped && !matches!(tone, Some(ACUTE | DOT)) {
         return false;

@@ -115,10 +115,11 @@ impl Column {
         match cell {
             Cell::Text(text) if text.is_ascii() && !text.contains('?') => self.reader.value(text),
             Cell::Text(text) => {
-                let text: String = text.nfc().collect();
-                match self.letters(&text, asked)? {
+                let normalized = (!dancu_domain::text::is_nfc(text)).then(|| text.nfc().collect::<String>());
+                let text = normalized.as_deref().unwrap_or(text);
+                match self.letters(text, asked)? {
                     Some(converted) => self.reader.value(&converted),
-                    None => self.reader.value(&text),
+                    None => self.reader.value(text),
                 }
             }
             Cell::Day(day) => self.reader.day(*day),

@@ -26,6 +26,9 @@ const BYTE_ORDER_MARK: &[u8] = "\u{FEFF}".as_bytes();
 /// The longest piece of a line, if lines are read in pieces.
 const PIECE: usize = 16 << 10;
 
+/// The default capacity of a pipe on Linux. One read then empties it.
+const PIPE_BYTES: usize = 64 << 10;
+
 /// A line including its end, cut off one byte after `MAX_LINE`.
 pub struct Line {
     /// Its number, from 1.
@@ -65,7 +68,7 @@ impl Lines {
 
     /// The lines of standard input, which is UTF-8.
     pub fn of_stdin() -> Self {
-        let input = Box::new(BufReader::new(io::stdin()));
+        let input = Box::new(BufReader::with_capacity(PIPE_BYTES, io::stdin()));
         Self::new(PathBuf::from("-"), input, b'\n', Arc::default())
     }
 
@@ -75,7 +78,8 @@ impl Lines {
     /// When it cannot be opened.
     pub fn of_pipe(path: &Path) -> Result<Self, Failure> {
         let pipe = File::open(path).map_err(|e| file_failure("read", path, &e))?;
-        Ok(Self::new(path.to_path_buf(), Box::new(BufReader::new(pipe)), b'\n', Arc::default()))
+        let input = Box::new(BufReader::with_capacity(PIPE_BYTES, pipe));
+        Ok(Self::new(path.to_path_buf(), input, b'\n', Arc::default()))
     }
 
     /// The lines of an in-memory buffer.
