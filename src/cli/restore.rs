@@ -248,6 +248,7 @@ mod tests {
         let text = withdrawn_text(&Withdrawn { lost_protections: vec![5, 6], ..Withdrawn::default() });
         assert!(text.starts_with("PROTECTIONS LOST") && text.contains(": uid 5, uid 6\n"), "{text}");
         assert!(text.contains("dancu audit history --uid"), "{text}");
+        assert!(text.contains("inherited protection") && text.contains("dancu audit find"), "{text}");
     }
 
     #[test]

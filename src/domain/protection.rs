@@ -19,7 +19,7 @@
 //! * A marker in place of hidden data. It would tell anybody who is at risk.
 //! * Protection of relatives. An address that a spouse or a child shares stays visible in their records until a decision protects
 //!   them too. Hiding it automatically would cut off people whom no decision names, and would tell them that a relative is protected.
-//!   Only a newborn inherits a protection.
+//!   Only a newborn inherits a protection, and its later extensions.
 
 use dancu_proto::registry::{PartialDate, Person, PersonField as F, Protection, ProtectionKind};
 use dancu_proto::store::PersonRow;

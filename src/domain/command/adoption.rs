@@ -1,15 +1,15 @@
 //! Records an adoption. The adoptive mother replaces the child's mother, and the adoptive father replaces the child's father.
 
-use dancu_proto::registry::{Adoption, Doubt, PersonField, RelationKind};
+use dancu_proto::registry::{Adoption, Doubt, PersonField, RelatedPerson, RelationKind};
 
 use super::birth::become_parent;
 use super::drafts::Drafts;
 use super::links::{linked, relation, remove, unlink};
 use super::marriage::younger;
-use super::{Step, View, checks, is_stated_spouse};
+use super::{Step, Stop, View, checks, is_stated_spouse};
 use crate::date::{day_of, surely_before, years_after};
 use crate::law::{ADOPTED_BY_KIN_UNDER, ADOPTED_UNDER, ADOPTER_OLDER_BY};
-use crate::level::CHANGES;
+use crate::level::{CHANGES, STANDING};
 
 /// Records an adoption. An adopter who is already that parent of the child is left unchanged.
 pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) -> Step<V> {
@@ -30,6 +30,9 @@ pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) ->
         }
         if let Some(before) = before {
             unlink(people.take(before, "adoption.child", "adoption.child")?, RelationKind::Child, child);
+        }
+        if people.stamp.counters.level >= STANDING {
+            remove_stated_child(people, child, kind)?;
         }
         if relation(people.get(child), kind).is_some() && people.may_warn(&[]) {
             let is_mother = kind == RelationKind::Mother;
@@ -60,6 +63,33 @@ pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) ->
         people.edit(child).birth_name = Some(name.clone());
     }
     Ok(())
+}
+
+/// Removes a child from the record of its parent of this kind, where that record states the child by personal id, as imported
+/// records do. The entry would otherwise lead from the birth parent to the child after the child's past is sealed.
+fn remove_stated_child<V: View>(people: &mut Drafts<'_, V>, child: u64, kind: RelationKind) -> Step<V> {
+    let Some(entry) = relation(people.get(child), kind) else { return Ok(()) };
+    let uid = if entry.person_uid == 0 { stated_uid(people, entry)? } else { entry.person_uid };
+    let Some(parent) = people.record(uid)? else { return Ok(()) };
+    for stated in parent.relations.iter().filter(|it| it.kind() == RelationKind::Child) {
+        if stated_uid(people, stated)? == child {
+            people.take(uid, "adoption.child", "adoption.child")?.relations.retain(|it| it != stated);
+        }
+    }
+    Ok(())
+}
+
+/// The uid of the person whom a relation states by personal id, after any merges; 0 if there is none.
+fn stated_uid<V: View>(people: &Drafts<'_, V>, stated: &RelatedPerson) -> Step<V, u64> {
+    if stated.personal_id.is_empty() {
+        return Ok(0);
+    }
+    let holder = people.view.personal_id(&stated.personal_id).map_err(Stop::View)?;
+    let mut uid = holder.map_or(0, |row| row.person_uid);
+    while let Some(survivor) = people.record(uid)?.map(|it| it.merged_into).filter(|into| *into != 0) {
+        uid = survivor;
+    }
+    Ok(uid)
 }
 
 /// Whether a child's mother and father, who must be drafted, are linked as spouses or stated as such in either record.

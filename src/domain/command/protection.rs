@@ -1,9 +1,10 @@
 //! Orders and lifts protections. See [`crate::protection`].
 
 use dancu_messages::api;
-use dancu_proto::registry::{ErrorReason, Protection, SetProtection};
+use dancu_proto::registry::{ErrorReason, Protection, ProtectionKind, RelationKind, SetProtection};
 
 use super::drafts::Drafts;
+use super::links::is_link;
 use super::{Step, Stop, View};
 use crate::date::{day_in_viet_nam, surely_before};
 use crate::protection::{ordered, put};
@@ -24,9 +25,39 @@ pub(super) fn set<V: View>(people: &mut Drafts<'_, V>, set: &SetProtection) -> S
     if set.until.is_some_and(|last| surely_before(&last, &today)) {
         return Stop::rejected(ErrorReason::DateInvalid, "until", api::PROTECTION_LAST_DAY_PASSED);
     }
-    if held.is_none_or(|held| held.decision != decision || held.until != set.until) {
-        let (kind, until) = (set.kind, set.until);
-        put(person, Protection { kind, decision, until, since_revision, ..Protection::default() });
+    let new =
+        Protection { kind: set.kind, decision, until: set.until, since_revision, ..Protection::default() };
+    if held.as_ref().is_some_and(|held| is_same_order(held, &new)) {
+        return Ok(());
+    }
+    put(person, new.clone());
+    held.map_or(Ok(()), |held| extend_copies(people, uid, &held, &new))
+}
+
+fn is_same_order(one: &Protection, other: &Protection) -> bool {
+    one.decision == other.decision && one.until == other.until
+}
+
+/// Gives a parent's `new` order to the children who have a copy of the `old` one, unless that shortens it. A copy that ended
+/// first would reveal the parent's address.
+fn extend_copies<V: View>(
+    people: &mut Drafts<'_, V>,
+    parent: u64,
+    old: &Protection,
+    new: &Protection,
+) -> Step<V> {
+    let shortens = new.until.zip(old.until).is_some_and(|(new, old)| surely_before(&new, &old));
+    if new.kind() != ProtectionKind::Whereabouts || shortens {
+        return Ok(());
+    }
+    let links =
+        people.get(parent).relations.iter().filter(|it| it.kind() == RelationKind::Child && is_link(it));
+    let children: Vec<u64> = links.map(|link| link.person_uid).collect();
+    for uid in children {
+        let child = people.record(uid)?.unwrap_or_default();
+        if ordered(&child, new.kind()).is_some_and(|copy| is_same_order(copy, old)) {
+            put(people.take(uid, "key", "person")?, new.clone());
+        }
     }
     Ok(())
 }

@@ -6,9 +6,9 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    AnnulDeath, AnnulMarriage, AnnulMerge, Birth, Death, Divorce, ErrorReason, Gender, Grounds,
-    HouseholdRole, Marriage, Operation, PartialDate, Person, PersonField as F, ProtectionKind, ResidenceKind,
-    SetProtection, Write, WriteOutcome,
+    Adoption, AnnulDeath, AnnulMarriage, AnnulMerge, Birth, Death, Divorce, ErrorReason, Gender, Grounds,
+    HouseholdRole, Marriage, Operation, PartialDate, Person, PersonField as F, ProtectionKind, RelatedPerson,
+    RelationKind, ResidenceKind, SetProtection, Write, WriteOutcome,
 };
 use dancu_testkit::fixtures::context;
 
@@ -265,6 +265,65 @@ fn newborn_inherits_the_protection_but_no_hidden_address() {
             (record(&r, child).permanent_residence, record(&r, 1).permanent_residence),
             (address, home("79"))
         );
+    }
+}
+
+#[test]
+fn inherited_protection_is_extended_with_the_parents_but_never_shortened() {
+    let until = |uid, year| {
+        let (decision, until) = (format!("{year}/QĐ"), Some(PartialDate { year, ..LAST_DAY }));
+        Kind::SetProtection(SetProtection { decision, until, ..order(uid, ProtectionKind::Whereabouts) })
+    };
+    let lift = SetProtection { until: None, lift: true, ..order(1, ProtectionKind::Whereabouts) };
+    for (writes, childs_last_year) in [
+        (vec![until(1, 2040)], 2040),
+        (vec![until(1, 2040), until(1, 2050)], 2050),
+        (vec![until(1, 2029)], 2030),
+        (vec![Kind::SetProtection(lift)], 2030),
+        (vec![until(3, 2035), until(1, 2040)], 2035),
+    ] {
+        let mut r = protected();
+        let child = Some(Person { birth_date: Some(TODAY), ..of(Gender::Male, 0) });
+        applied(&run(&mut r, event(Life::Birth(Birth { child, mother: key(1), ..Birth::default() }))));
+        for write in writes {
+            applied(&run(&mut r, write));
+        }
+        let on = |year| Veil::of(&record(&r, 3), &PartialDate { year, ..LAST_DAY }).hides_whereabouts();
+        assert_eq!([on(childs_last_year), on(childs_last_year + 1)], [true, false], "{childs_last_year}");
+    }
+}
+
+#[test]
+fn adoption_removes_the_child_that_a_replaced_parent_states_by_personal_id() {
+    use RelationKind::{Child, Father, Mother};
+    let [mother, father, child, sibling] = ["001196000007", "001095000006", "001320000008", "001322000009"];
+    let stated = |kind: RelationKind, number: &str| RelatedPerson {
+        kind: kind.into(),
+        name: "Ngô Lan".into(),
+        personal_id: number.into(),
+        ..RelatedPerson::default()
+    };
+    let imported = |number: &str, gender, year, relations: &[RelatedPerson]| Person {
+        personal_id: number.into(),
+        relations: relations.to_vec(),
+        ..of(gender, year)
+    };
+    let children = [stated(Child, child), stated(Child, sibling)];
+    // The number of entries that the birth mother and the birth father lose.
+    for (new_mother, new_father, lost) in
+        [(key(4), None, [1, 0]), (None, key(5), [0, 1]), (key(4), key(5), [1, 1])]
+    {
+        let people = [
+            imported(mother, Gender::Female, 1996, &children),
+            imported(father, Gender::Male, 1995, &children),
+            imported(child, Gender::Female, 2020, &[stated(Mother, mother), stated(Father, father)]),
+            of(Gender::Female, 1980),
+            of(Gender::Male, 1978),
+        ];
+        let mut r = register(people, &[], &[]);
+        let adoption = Adoption { child: key(3), mother: new_mother, father: new_father, birth_name: None };
+        applied(&send(&mut r, event(Life::Adoption(adoption))));
+        assert_eq!([1, 2].map(|uid| record(&r, uid).relations), lost.map(|n: usize| children[n..].to_vec()));
     }
 }
 

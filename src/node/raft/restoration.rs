@@ -172,7 +172,7 @@ fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
     let person = |uid: &u64| format!("of person {uid}");
     let unprotected = lost_protections.iter().map(|uid| {
         let what = format!(
-            "LOST with the record: order it again when the person is registered again. `dancu audit history --uid {uid} --json` shows the case"
+            "LOST with the record: order it again when the person is registered again. `dancu audit history --uid {uid} --json` shows the order, or the birth or merge that passed it on"
         );
         change("protection", &person(uid), &what)
     });

@@ -23,7 +23,7 @@ restore-trail-problem = AUDIT TRAIL: { $problem }
 ## What a restore means for protections and for proofs
 
 restore-protections-lost = PROTECTIONS LOST, because these people were added later and have no record now
-restore-protections-lost-advice = They are unprotected if an agency registers them again. Tell the protecting agency now, so that it orders each protection again as soon as the person is registered. An auditor finds the agency, officer, time and case number of each order with `dancu audit history --uid UID --json`.
+restore-protections-lost-advice = They are unprotected if an agency registers them again. Tell the protecting agency now, so that it orders each protection again as soon as the person is registered. An auditor finds the agency, officer, time and case number of each order with `dancu audit history --uid UID --json`. An inherited protection has no order there: `dancu audit find --json` lists the other people of the birth or merge, and their history has it.
 restore-not-in-proof = This does not show whether a restore has since undone a write. `dancu audit find --writes` and `dancu audit history` mark undone writes.
 
 ## After the backup key was changed

@@ -23,7 +23,7 @@ restore-trail-problem = NHẬT KÝ TRUY CẬP: { $problem }
 ## What a restore means for protections and for proofs
 
 restore-protections-lost = BIỆN PHÁP BẢO VỆ BỊ MẤT, vì những người này được thêm vào sau đó và hiện không có hồ sơ
-restore-protections-lost-advice = Họ sẽ không được bảo vệ nếu một cơ quan đăng ký lại họ. Hãy báo ngay cho cơ quan bảo vệ để áp dụng lại từng biện pháp ngay khi người đó được đăng ký. Người kiểm tra có thể xem cơ quan, cán bộ, thời điểm và số hồ sơ của từng lần áp dụng bằng `dancu audit history --uid UID --json`.
+restore-protections-lost-advice = Họ sẽ không được bảo vệ nếu một cơ quan đăng ký lại họ. Hãy báo ngay cho cơ quan bảo vệ để áp dụng lại từng biện pháp ngay khi người đó được đăng ký. Người kiểm tra có thể xem cơ quan, cán bộ, thời điểm và số hồ sơ của từng lần áp dụng bằng `dancu audit history --uid UID --json`. Biện pháp được kế thừa không có lần áp dụng nào ở đó: `dancu audit find --json` liệt kê những người khác trong lần khai sinh hoặc hợp nhất, và lịch sử của họ có lần áp dụng đó.
 restore-not-in-proof = Kết quả này không cho biết một lượt ghi có bị hoàn tác do khôi phục dữ liệu hay không. `dancu audit find --writes` và `dancu audit history` đánh dấu các lượt ghi đã bị hoàn tác.
 
 ## After the backup key was changed

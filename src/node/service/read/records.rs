@@ -4,7 +4,7 @@
 //! record, so a new method cannot forget a protection.
 //!
 //! A current record carries its own protections, so reading it takes no other row. An earlier version takes the current record too,
-//! and the record of each relative to whom it has a link that the current record lacks.
+//! and the record of each relative to whom it has a relation that the current record lacks.
 
 mod scans;
 
@@ -18,7 +18,9 @@ use dancu_domain::fields::Fields;
 use dancu_domain::policy::{Licence, Policies};
 use dancu_domain::protection::Veil;
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{ConsentRecord, KeyResolution, PartialDate, Person, PersonField, PersonKey};
+use dancu_proto::registry::{
+    ConsentRecord, KeyResolution, PartialDate, Person, PersonField, PersonKey, RelatedPerson,
+};
 use dancu_proto::store::{GuessRow, PersonRow};
 use dancu_runtime::machine::now_ms;
 use parking_lot::Mutex;
@@ -57,6 +59,8 @@ struct Hidden {
     veil: Veil,
     /// The former relatives whose past is sealed.
     links: Vec<u64>,
+    /// The personal ids by which the version states some of them.
+    stated: Vec<String>,
 }
 
 impl Records {
@@ -128,28 +132,48 @@ impl Records {
     }
 
     fn hidden(&self, version: &Person, current: &Person) -> Result<Hidden, ReadError> {
-        let mut hidden = Hidden { veil: self.veil_of(current)?, links: Vec::new() };
+        let mut hidden = Hidden { veil: self.veil_of(current)?, ..Hidden::default() };
         if version.record_revision == current.record_revision || self.veils_counts() {
             return Ok(hidden);
         }
         if defect::has(Defect::UnveiledPast) {
             return Ok(Hidden { veil: self.veil_of(version)?, ..hidden });
         }
-        for relative in version.relations.iter().map(|relation| relation.person_uid).filter(|uid| *uid != 0) {
-            if current.relations.iter().all(|kept| kept.person_uid != relative)
+        for relation in &version.relations {
+            let number = &relation.personal_id;
+            if !number.is_empty() && current.relations.iter().any(|kept| kept.personal_id == *number) {
+                continue;
+            }
+            if let Some(relative) = self.relative(relation)?
+                && current.relations.iter().all(|kept| kept.person_uid != relative)
                 && self.veil(relative)?.seals(version.record_revision)
             {
                 hidden.links.push(relative);
+                hidden.stated.extend((!number.is_empty()).then(|| number.clone()));
             }
         }
         Ok(hidden)
+    }
+
+    /// The uid of the person whom a relation links, or states by personal id.
+    fn relative(&self, relation: &RelatedPerson) -> Result<Option<u64>, ReadError> {
+        if relation.person_uid != 0 || relation.personal_id.is_empty() {
+            return Ok(Some(relation.person_uid).filter(|uid| *uid != 0));
+        }
+        let key = PersonKey { key: Some(Key::PersonalId(relation.personal_id.clone())) };
+        Ok(match self.newest().clone().of_fields(Fields::IDENTITY).resolve(&key)? {
+            Resolved::Found { row, .. } => row.person.map(|person| person.uid),
+            Resolved::NotFound | Resolved::Ambiguous => None,
+        })
     }
 
     /// Removes what is hidden from a version, or notes that the caller sees it.
     fn without(&self, hidden: &Hidden, mut row: PersonRow) -> Option<PersonRow> {
         match &self.sight {
             Sight::Veiled => {
-                row.person.as_mut()?.relations.retain(|it| !hidden.links.contains(&it.person_uid));
+                row.person.as_mut()?.relations.retain(|it| {
+                    !hidden.links.contains(&it.person_uid) && !hidden.stated.contains(&it.personal_id)
+                });
                 hidden.veil.over(row)
             }
             Sight::Through(people) => {

@@ -194,6 +194,34 @@ async fn seal_hides_the_childs_past_and_the_birth_mothers_link() {
     server.shutdown().await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn seal_hides_a_child_whom_the_birth_mother_states_by_personal_id() {
+    let (server, agency) = registry().await;
+    let stating = |kind: RelationKind, serial| {
+        let (name, personal_id) = (person(serial).full_name(), person(serial).personal_id);
+        vec![RelatedPerson { kind: kind.into(), name, personal_id, ..RelatedPerson::default() }]
+    };
+    let birth_date = Some(PartialDate { year: 2020, ..TODAY });
+    let relations = stating(RelationKind::Mother, 2);
+    let child = Person { personal_id: "001320000008".into(), birth_date, relations, ..person(3) };
+    let mut children = [1, 9].map(|serial| stating(RelationKind::Child, serial)).concat();
+    children[0].personal_id.clone_from(&child.personal_id);
+    let family = [Person { relations: children.clone(), ..person(2) }, child];
+    let (_, imported) = commit(&server, "G01", family.map(|it| Kind::Create(create(it).into())).into()).await;
+    let adoption = Life::Adoption(Adoption { child: by_uid(3), mother: by_uid(1), ..Adoption::default() });
+    commit(&server, "G01", vec![Kind::Event(Event { event: Some(adoption), source: None }.into())]).await;
+    assert_eq!(read(&agency, 2, imported).await.unwrap().relations, children);
+
+    commit(&server, "COURT", vec![order(3, ProtectionKind::Past)]).await;
+    for revision in [0, imported] {
+        assert_eq!(read(&agency, 2, revision).await.unwrap().relations, children[1..], "at {revision}");
+    }
+    permit(&server, &[], &[Operation::SeeProtected]).await;
+    assert_eq!(read(&agency, 2, imported).await.unwrap().relations, children);
+    assert!(is_marked(&server));
+    server.shutdown().await;
+}
+
 /// The items of the next message of a feed, after which `cursor` is updated.
 async fn follow(agency: &Licensed, feed: &str, cursor: &mut Option<FeedCursor>) -> Vec<FeedItem> {
     let request = FollowRequest { context: fresh(), feed: feed.into(), cursor: cursor.take() };
