@@ -61,6 +61,9 @@ pub(super) fn doubts(asked: &QueryAccessesRequest, names: Option<&Names>) -> Vec
     if !agency.is_empty() && names.is_some_and(|names| names.agencies().all(|(id, _)| id != agency)) {
         doubts.push(localize(m::AuditAgencyUnknown { agency }));
     }
+    if asked.until_ms != 0 && asked.from_ms >= asked.until_ms {
+        doubts.push(localize(m::AUDIT_PERIOD_EMPTY));
+    }
     // The registry has no list of officers, and a staff ID can look like a name.
     if !officer.is_empty() {
         doubts.push(localize(m::AuditOfficerUnmatched { officer }));
@@ -85,6 +88,15 @@ mod tests {
         for typed in ["PopulationRegistry/UpdatePersn", "Audit/Verify", "Verification", " "] {
             assert!(matches!(method(typed), Err(Failure::Input(_))), "{typed}");
         }
+    }
+
+    #[test]
+    fn empty_result_questions_a_reversed_period() {
+        let doubted = |(from_ms, until_ms)| {
+            !doubts(&QueryAccessesRequest { from_ms, until_ms, ..QueryAccessesRequest::default() }, None)
+                .is_empty()
+        };
+        assert_eq!([(9, 5), (5, 5), (5, 9), (5, 0)].map(doubted), [true, true, false, false]);
     }
 
     #[test]

@@ -374,6 +374,7 @@ fn report_text(report: &Report, pinned: bool) -> String {
         return text + "no checkpoint covers these records: only their stored hashes were compared";
     }
     text += &format!("{checkpoints} signed checkpoints, the last of them of {covered} records\n");
+    text += "later records may exist: `dancu audit checkpoint` shows the current size of the log\n";
     text += &format!("key  {}", hex(&report.public_key));
     if !pinned {
         text += COMPARE_KEY;

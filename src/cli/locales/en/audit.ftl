@@ -10,4 +10,5 @@ audit-method-unknown = --method: the API has no method "{ $method }". Give a nam
 audit-method-ambiguous = --method: several services have a method "{ $method }". Give one of these: { $methods }
 audit-agency-respelled = --by-agency: searched for the agency { $agency }
 audit-agency-unknown = nothing was found, but no agency has the ID "{ $agency }": check --by-agency
+audit-period-empty = nothing can be found, because --from is not before --until
 audit-officer-unmatched = nothing was found for the officer "{ $officer }". --by-officer must be exactly the staff ID, without the name, or exactly the text that the requests stated

@@ -10,4 +10,5 @@ audit-method-unknown = --method: không có phương thức "{ $method }". Hãy 
 audit-method-ambiguous = --method: nhiều dịch vụ có phương thức "{ $method }". Hãy chọn một trong các tên sau: { $methods }
 audit-agency-respelled = --by-agency: đã tìm theo cơ quan { $agency }
 audit-agency-unknown = không tìm thấy kết quả, nhưng không có cơ quan nào mang mã "{ $agency }": hãy kiểm tra --by-agency
+audit-period-empty = không thể có kết quả, vì `--from` không sớm hơn `--until`
 audit-officer-unmatched = không tìm thấy kết quả cho cán bộ "{ $officer }". --by-officer phải đúng là mã cán bộ, không kèm họ tên, hoặc đúng nội dung tự khai trong yêu cầu

@@ -2,6 +2,7 @@
 
 audit-gap = of node { $node } only the first { $count } records were searched: { $detail }
 audit-gap-unreachable = it was not reached
+audit-gap-stale = it was last reached at { $time }, so any later accesses are missing
 audit-gap-known = it had { $count } at { $time }
 
 ## Column headers
