@@ -299,7 +299,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The backup by {{ $labels.instance }} has a gap: some instants of the last day cannot be restored"
-          description: Log entries were purged before they were archived. Check the connection to the backup, or raise raft.catch_up_mb on that node.
+          description: Log entries were purged before they were archived, or the backup location lost objects. The log of that node says which. Check the location and the connection to it, or raise raft.catch_up_mb.
 
       - alert: DancuBackupDrillFailed
         expr: last_over_time(dancu_backup_drill_failed[1h]) == 1

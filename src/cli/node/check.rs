@@ -4,9 +4,10 @@ use std::io::ErrorKind;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::mpsc;
 
 use clap::{Args as _, Command};
-use dancu_node::backup::PublicKey;
+use dancu_node::backup::{PublicKey, SharedDisk};
 use dancu_node::raft::Node;
 use dancu_node::storage::data_dir::{Identity, UNFINISHED};
 use dancu_runtime::config::{Environment, NodeConfig};
@@ -75,8 +76,22 @@ fn report(config: &NodeConfig, environment: &Environment) -> Result<Report, Fail
         PublicKey::parse(key).map_err(|error| Failure::Input(format!("backup.key: {error}")))?;
         checked.push(localize(m::NODE_CHECK_BACKUP_KEY));
         not_checked.push(localize(m::NodeCheckBackupPlace { place: to }));
+        warnings.extend(backup_disk_warning(to, &config.data_dir));
     }
     Ok(Report { checked, warnings, not_checked })
+}
+
+/// Warns if the backup is on the node's own disk. A network file system may hang, so the wait for it is limited.
+fn backup_disk_warning(place: &str, data_dir: &Path) -> Option<String> {
+    let (sender, receiver) = mpsc::channel();
+    let (to, data_dir) = (place.to_owned(), data_dir.to_owned());
+    std::thread::spawn(move || sender.send(SharedDisk::of(&to, &data_dir)));
+    match receiver.recv_timeout(std::time::Duration::from_secs(5)) {
+        Ok(None) => None,
+        Ok(Some(SharedDisk::DataDirectory)) => Some(localize(m::NodeCheckBackupInData { place })),
+        Ok(Some(_)) => Some(localize(m::NodeCheckBackupOwnDisk { place })),
+        Err(_) => Some(localize(m::NodeCheckBackupHangs { place })),
+    }
 }
 
 /// Whether a file is stored below a directory, after symbolic links are resolved.
@@ -204,6 +219,22 @@ mod tests {
             config.encryption.key_file = Some(at(name));
             let found = report(&config, &Environment::default()).unwrap();
             assert_eq!(found.warnings.concat().contains("inside `data_dir`"), warns, "{name}: {found:?}");
+        }
+    }
+
+    #[test]
+    fn backup_on_the_disk_of_the_node_causes_a_warning() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut config = NodeConfig::loopback("a", Role::Central, &directory.path().join("data"));
+        let private = dancu_node::backup::PrivateKey::generate().unwrap();
+        config.backup.key =
+            Some(dancu_node::backup::PrivateKey::parse(&private).unwrap().public().to_string());
+        for (name, warning) in [("data/backups", "inside `data_dir`"), ("backups", "disk is mounted")] {
+            let to = directory.path().join(name);
+            fs::create_dir_all(&to).unwrap();
+            config.backup.to = Some(to.display().to_string());
+            let found = report(&config, &Environment::default()).unwrap();
+            assert!(found.warnings.concat().contains(warning), "{name}: {found:?}");
         }
     }
 

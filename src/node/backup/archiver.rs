@@ -21,7 +21,7 @@ use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::archive::{Archive, Entries, Frozen, MAX_CLOCK_SKEW_MS, Newest, SegmentOptions, point};
-use super::catalog::{Point, Segment, Tail};
+use super::catalog::{Point, Range, Segment, Tail};
 use super::error::BackupError;
 use super::keys::PublicKey;
 use super::place::Place;
@@ -97,6 +97,8 @@ pub struct Archiver {
     archive: Archive,
     owner: Owner,
     tail: Tail,
+    /// The ranges that were restorable at the last survey.
+    restorable: Vec<Range>,
     surveyed: Instant,
     /// The entry up to which the last drill restored, if it failed.
     failed_drill: Option<u64>,
@@ -132,6 +134,7 @@ impl Archiver {
             archive,
             owner,
             tail,
+            restorable: catalog.ranges(),
             surveyed: now,
             failed_drill,
             next: tail.next().unwrap_or(first),
@@ -154,7 +157,8 @@ impl Archiver {
         (self.next, self.merging.as_ref().map_or(small, |(first, _)| *first))
     }
 
-    /// The number of gaps since the last call. A gap consists of entries that were purged before they were archived.
+    /// The number of gaps since the last call. A gap consists of entries that were purged before they were archived, or that the
+    /// backup location has lost.
     pub fn take_gaps(&mut self) -> u64 {
         std::mem::take(&mut self.gaps)
     }
@@ -204,10 +208,10 @@ impl Archiver {
     ) -> Result<(), BackupError> {
         let Some(last) = end.log_id.map(|id| id.index) else { return Ok(()) };
         if self.surveyed.elapsed() >= SURVEY_INTERVAL {
-            self.survey().await?;
+            self.survey(end.time_ms).await?;
         }
         if self.next < first {
-            self.skip_to(first).await?;
+            self.skip_to(first, end.time_ms).await?;
         }
         if self.next <= last {
             let options = SegmentOptions { pace: Pace::urgent(), is_confirmed: confirmed.is_some() };
@@ -233,20 +237,47 @@ impl Archiver {
         Ok(())
     }
 
-    async fn survey(&mut self) -> Result<(), BackupError> {
+    /// Lists the archive at the registry's time `now_ms`. Reports a gap if the archive has lost something.
+    pub(super) async fn survey(&mut self, now_ms: u64) -> Result<(), BackupError> {
         // If the backup disk is not mounted, the archive would look empty.
         self.archive.place().check_mounted().await?;
         self.sizes.check(self.archive.place()).await?;
-        self.tail = self.archive.survey().await?.catalog.tail();
+        let catalog = self.archive.survey().await?.catalog;
+        let before = std::mem::replace(&mut self.restorable, catalog.ranges());
+        if !before.into_iter().chain(self.newest_range()).all(|range| self.retains(range, now_ms)) {
+            tracing::error!(
+                "THE BACKUP HAS A GAP: objects were deleted or truncated at the backup location. `dancu backup status` shows what \
+                 can still be restored"
+            );
+            self.gaps += 1;
+        }
+        self.tail = catalog.tail();
         self.failed_drill = failed_drill(&self.archive).await?;
         self.surveyed = Instant::now();
         Ok(())
     }
 
+    /// The range from the newest base backup to the last archived entry, if it is restorable. Its end has only a valid index.
+    fn newest_range(&self) -> Option<Range> {
+        let from = self.tail.base().filter(|_| self.tail.is_covered())?;
+        let index = self.tail.next().map_or(from.index, |next| from.index.max(next - 1));
+        Some(Range { from, to: Point { index, ..from } })
+    }
+
+    /// Whether a range that was restorable still is, except for the part that the retention period no longer covers.
+    fn retains(&self, old: Range, now_ms: u64) -> bool {
+        let is_expired =
+            |at_ms: u64| self.owner.keep_ms > 0 && at_ms <= now_ms.saturating_sub(self.owner.keep_ms);
+        let covers = |new: &Range| {
+            new.to.index >= old.to.index && (new.from.index <= old.from.index || is_expired(new.from.at_ms))
+        };
+        self.restorable.iter().any(covers)
+    }
+
     /// Continues at `first` because earlier entries were purged from the log. Reports a gap if they are not in the archive.
-    async fn skip_to(&mut self, first: u64) -> Result<(), BackupError> {
+    async fn skip_to(&mut self, first: u64, now_ms: u64) -> Result<(), BackupError> {
         // Another node may have archived them.
-        self.survey().await?;
+        self.survey(now_ms).await?;
         self.next = self.next.max(self.tail.next().unwrap_or(0));
         if self.next >= first {
             return Ok(());

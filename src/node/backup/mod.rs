@@ -42,6 +42,7 @@
 //! | `withdrawn` | keeps a restore from reviving consents and permissions that were withdrawn after the recovery target |
 //! | `trail` | backs up and restores the audit logs of all nodes |
 //! | `trial` | checks at startup that the node can write to the backup location |
+//! | `shared_disk` | detects a backup directory on the node's own disk |
 //! | `drill` | performs a test restore and compares it with the running cluster |
 //!
 //! An object's name contains all of its non-secret metadata, so `dancu backup status` and pruning need no private key and read no
@@ -66,6 +67,7 @@ mod place;
 mod pruning;
 mod restore;
 mod s3;
+mod shared_disk;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -85,6 +87,7 @@ pub use error::BackupError;
 pub use keys::{PrivateKey, PublicKey};
 pub use place::Place;
 pub use restore::{Progress, Restored, restore};
+pub use shared_disk::SharedDisk;
 pub use source::Source;
 pub use trail::{TrailLog, TrailReport};
 pub use trial::try_place;

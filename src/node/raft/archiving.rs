@@ -29,7 +29,9 @@ use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::backup::{Archive, Archiver, BackupError, Confirmed, Owner, Place, PublicKey, try_place};
+use crate::backup::{
+    Archive, Archiver, BackupError, Confirmed, Owner, Place, PublicKey, SharedDisk, try_place,
+};
 use crate::raft::replica::{Replica, upgrade_after};
 use crate::storage::data_dir::Identity;
 use crate::storage::error::StorageError;
@@ -53,13 +55,18 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The file in the data directory that records the backup location that this node has written to.
 const WRITTEN_TO: &str = "backup";
 
+/// The problem of a backup that is inside the data directory.
+const INSIDE_DATA: &str = "backup.to is inside data_dir, so the backup is lost together with the data of this node: move it to another disk";
+
 /// The backup task's configuration and progress.
 #[derive(Debug)]
 pub struct Archiving {
     to: String,
     owner: Owner,
     log_every: Duration,
-    written_to: PathBuf,
+    data_dir: PathBuf,
+    /// What the backup shares its disk with, once its location has been opened.
+    shared_disk: OnceLock<Option<SharedDisk>>,
     /// The first entry not archived yet, and the first one that is needed to merge segments.
     needs: [AtomicU64; 2],
     progress: Mutex<Progress>,
@@ -132,7 +139,8 @@ impl Archiving {
             to: to.clone(),
             owner,
             log_every: Duration::from_millis(backup.log_every_ms),
-            written_to: config.data_dir.join(WRITTEN_TO),
+            data_dir: config.data_dir.clone(),
+            shared_disk: OnceLock::new(),
             needs: [first_in_log, first_in_log].map(AtomicU64::new),
             progress: Mutex::new(Progress::new(Moment::now())),
             place: OnceLock::new(),
@@ -154,6 +162,8 @@ impl Archiving {
             progress.problem.clone()
         };
         let problem = if problem.is_empty() { self.trail_problem(Moment::now()) } else { problem };
+        let is_inside_data = self.shared_disk.get() == Some(&Some(SharedDisk::DataDirectory));
+        let problem = if problem.is_empty() && is_inside_data { INSIDE_DATA.to_owned() } else { problem };
         BackupStatus {
             location: self.to.clone(),
             newest_ms: metrics.backup_newest_seconds.get() * 1000,
@@ -190,14 +200,28 @@ impl Archiving {
         self.trail_progress.lock().record(problem, is_fresh);
     }
 
+    /// Records what the backup shares its disk with, and warns of it. Only the first call has an effect.
+    fn examine_disk(&self) {
+        let shared = SharedDisk::of(&self.to, &self.data_dir);
+        if self.shared_disk.set(shared).is_ok() && shared.is_some() {
+            tracing::warn!(
+                location = self.to,
+                "the backup is on the file system of data_dir or on the root file system, and would be lost with it. Is the \
+                 backup disk mounted?"
+            );
+        }
+    }
+
     /// Opens the archive. The location is recorded in the data directory before anything is written to it.
     async fn open(&self, replica: &Replica) -> Result<Archiver, BackupError> {
-        let was_written = std::fs::read(&self.written_to).is_ok_and(|to| to == self.to.as_bytes());
+        let written_to = self.data_dir.join(WRITTEN_TO);
+        let was_written = std::fs::read(&written_to).is_ok_and(|to| to == self.to.as_bytes());
         let archive = Archive::name(&self.owner.cluster_id, &self.owner.key);
         let place = Place::open(&self.to)?.claimed(&archive, was_written).await?;
         if !was_written {
-            write_atomically(&self.written_to, self.to.as_bytes())?;
+            write_atomically(&written_to, self.to.as_bytes())?;
         }
+        self.examine_disk();
         self.place.get_or_init(|| place.clone());
         Archiver::open(&place, self.owner.clone(), first_in_log(replica)).await
     }
@@ -375,6 +399,22 @@ mod tests {
         assert_eq!(archiving.trail_problem(Moment::now()), "");
         let problem = archiving.trail_problem(Moment::now() + LATE_AFTER * 2);
         assert!(problem.ends_with("audit trail: no central node responds"), "{problem}");
+    }
+
+    #[test]
+    fn backup_inside_the_data_directory_is_a_problem() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut config = NodeConfig::loopback("province-1", Role::Provincial, &folder.path().join("data"));
+        let key = PrivateKey::parse(&PrivateKey::generate().unwrap()).unwrap().public();
+        let identity = Identity { cluster_id: "a".to_owned(), node_id: 4, name: config.name.clone() };
+        for (name, problem) in [("data/backups", INSIDE_DATA), ("backups", "")] {
+            let to = folder.path().join(name);
+            std::fs::create_dir_all(&to).unwrap();
+            (config.backup.to, config.backup.key) = (Some(to.display().to_string()), Some(key.to_string()));
+            let archiving = Archiving::new(&config, &identity, 0).unwrap().unwrap();
+            archiving.examine_disk();
+            assert_eq!(archiving.status(&Metrics::new()).problem, problem);
+        }
     }
 
     #[test]

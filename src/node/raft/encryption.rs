@@ -3,6 +3,7 @@
 //!
 //! A failure does not stop the node, because the files stay readable. The status reports it, and the task tries again.
 
+mod key_file;
 #[cfg(test)]
 mod tests;
 
@@ -36,13 +37,15 @@ const STUCK_AFTER: Duration = Duration::from_mins(5);
 
 /// What the task has found.
 #[derive(Default)]
-pub struct Progress(Mutex<Findings>);
+pub struct Progress(Arc<Mutex<Findings>>);
 
 #[derive(Default)]
 struct Findings {
     /// The last survey; `None` before the first one, and after one that failed.
     survey: Option<Survey>,
     problem: String,
+    /// Why the node could not start again with its master key file; empty if it could.
+    key_problem: String,
 }
 
 /// The state of a replica's encryption.
@@ -60,17 +63,18 @@ fn describe(has_master_key: bool, old_keys: usize, findings: &Findings) -> Encry
         Some(survey) if old_keys > 0 || !survey.stale.is_empty() => EncryptionState::Rotating,
         Some(_) => EncryptionState::Encrypted,
     };
+    let problem = if findings.key_problem.is_empty() { &findings.problem } else { &findings.key_problem };
     EncryptionStatus {
         state: state.into(),
         total_bytes: survey.map_or(0, |survey| survey.total_bytes),
         remaining_bytes: survey.map_or(0, |survey| survey.stale_bytes),
         remaining_files: survey.map_or(0, |survey| survey.stale.len() as u64),
         old_keys: u32::try_from(old_keys).unwrap_or(u32::MAX),
-        problem: findings.problem.clone(),
+        problem: problem.clone(),
     }
 }
 
-/// Starts the task. It ends with the replica.
+/// Starts the task, and the check of the master key file. They end with the replica.
 pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
     let task = Task {
         replica: Arc::downgrade(replica),
@@ -80,6 +84,8 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
         progressed: Instant::now(),
     };
     tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(task.run()));
+    let watch = key_file::watch(Arc::downgrade(replica), config.clone());
+    tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(watch));
 }
 
 struct Task {

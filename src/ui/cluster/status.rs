@@ -149,7 +149,8 @@ pub fn under_way(n: &NodeStatus) -> Vec<String> {
         .as_ref()
         .filter(|_| n.state() == NodeState::Leader)
         .map(|it| localize(m::StatusVoterChange { before: ids(&it.before), after: ids(&it.after) }));
-    let background = n.background.iter().filter_map(|it| {
+    // A task has no size until it has listed its work.
+    let background = n.background.iter().filter(|it| it.size > 0).filter_map(|it| {
         let percent = it.done.saturating_mul(100) / it.size.max(1);
         Some(match it.task.as_str() {
             "backup" => localize(m::StatusTaskBackup { percent, size: binary(it.size) }),
@@ -230,6 +231,18 @@ mod tests {
             assert!(status_row(&node, &[]).iter().any(|cell| cell == word));
             let lines = under_way(&node);
             assert!(line.map_or(lines.is_empty(), |line| lines[0].contains(line)), "{lines:?}");
+        }
+    }
+
+    #[test]
+    fn task_without_a_size_shows_no_progress() {
+        for task in ["backup", "snapshot", "statistics"] {
+            let lines = |size| {
+                let progress =
+                    dancu_proto::cluster::BackgroundProgress { task: task.to_owned(), done: 0, size };
+                under_way(&NodeStatus { background: vec![progress], ..NodeStatus::default() }).len()
+            };
+            assert_eq!((lines(0), lines(1)), (0, 1), "{task}");
         }
     }
 

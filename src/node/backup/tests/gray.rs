@@ -112,3 +112,37 @@ async fn empty_segment_counts_as_missing() {
     let complaints = archive.survey().await.unwrap().complaints(0, u64::MAX);
     assert!(matches!(complaints[..], [Complaint::EndMissing(_)]), "{complaints:?}");
 }
+
+#[tokio::test]
+async fn lost_objects_count_as_one_gap() {
+    // The oldest base backup, a segment between two base backups, the newest segment, and all files.
+    for (folder, lost) in [("base", Some(0)), ("log", Some(100)), ("log", Some(199)), ("files", None)] {
+        let (place, key) = (in_memory(), key());
+        let (_folder, states) = archived(11, &place, &key.public()).await;
+        let (archive, now_ms) = (Archive::of(&place, CLUSTER, &key.public()), states[199].0.at_ms);
+        let mut keeper = Archiver::open(&place, owner(&key, 0), 0).await.unwrap();
+        let mut names = archive.place().list(folder).await.unwrap();
+        if let Some(index) = lost {
+            let reaches =
+                |name: &String| catalog::Segment::parse(name).is_none_or(|it| it.end.index >= index);
+            names = names.into_iter().find(reaches).into_iter().collect();
+        }
+        let names: Vec<String> = names.iter().map(|name| format!("{folder}/{name}")).collect();
+        archive.place().delete(&names).await.unwrap();
+        for gaps in [1, 0] {
+            keeper.survey(now_ms).await.unwrap();
+            assert_eq!(keeper.take_gaps(), gaps, "{folder}, {lost:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn pruning_is_no_gap() {
+    let (place, key) = (in_memory(), key());
+    let (_folder, states) = archived(11, &place, &key.public()).await;
+    let (since_ms, keep_ms) = (states[150].0.at_ms, 1000);
+    let mut keeper = Archiver::open(&place, owner(&key, keep_ms), 0).await.unwrap();
+    assert!(Archive::of(&place, CLUSTER, &key.public()).prune(since_ms).await.unwrap().0 > 0);
+    keeper.survey(since_ms + keep_ms).await.unwrap();
+    assert_eq!(keeper.take_gaps(), 0);
+}

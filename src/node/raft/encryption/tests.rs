@@ -245,7 +245,7 @@ fn node_is_encrypted_only_after_a_clean_survey_and_without_old_keys() {
         (true, 1, Some(&clean), EncryptionState::Rotating),
         (true, 0, Some(&clean), EncryptionState::Encrypted),
     ] {
-        let findings = Findings { survey: survey.cloned(), problem: String::new() };
+        let findings = Findings { survey: survey.cloned(), ..Findings::default() };
         assert_eq!(describe(has_master_key, old_keys, &findings).state(), expected, "{old_keys} {survey:?}");
     }
 }
