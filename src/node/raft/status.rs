@@ -8,15 +8,24 @@ use dancu_proto::cluster::{
     SnapshotProgress,
 };
 use dancu_runtime::metrics::Metrics;
+use dancu_runtime::tls::{Refusal, TrustDomain};
 use dancu_sha256::hex;
 use openraft::ServerState;
 use openraft::async_runtime::watch::WatchReceiver;
+use tokio::time::timeout;
 
 use crate::raft::error::Error;
 use crate::raft::node::Node;
 use crate::raft::replica::Replica;
 use crate::raft::types::LogId;
 use crate::raft::{age, encryption, leader};
+
+/// Timeout for trying a new connection to a member. It equals that of the status request, which runs at the same time.
+const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// The problem of a node that keeps no audit log.
+const NOT_AUDITED: &str = "its setting `audit.enabled` is false, so the reads that it serves are missing from the audit \
+                           history: set it to true and restart the node";
 
 impl Node {
     pub fn status(&self) -> NodeStatus {
@@ -45,8 +54,10 @@ impl Node {
     pub async fn cluster_status(&self) -> Vec<NodeStatus> {
         let Ok(replica) = self.replica() else { return vec![self.status()] };
         let asked = leader::others(&replica.raft).map(|(member, voter)| async move {
-            match replica.calls.status(&member).await {
-                Ok(status) => as_member(status, member, voter),
+            let (answer, refusal) =
+                futures::future::join(replica.calls.status(&member), probe(replica, &member)).await;
+            match answer {
+                Ok(status) => as_member(with_refusal(status, &replica.identity.name, refusal), member, voter),
                 Err(error) => match replica.incarnations.problem(member.node_id) {
                     Some(problem) => left(member, voter, problem),
                     None => unreachable(member, voter, error.message().to_owned()),
@@ -57,6 +68,25 @@ impl Node {
         all.extend(futures::future::join_all(asked).await);
         all
     }
+}
+
+/// Why TLS rejects a new connection to a member. An open connection hides this until one of the two nodes restarts.
+async fn probe(replica: &Replica, member: &Member) -> Option<Refusal> {
+    let me = replica.calls.me();
+    let address = me.addresses.of(member.node_id).unwrap_or_else(|| member.peer_address.clone());
+    timeout(PROBE_TIMEOUT, me.tls.as_ref()?.probe_peer(&address, Some(member.name.as_str()))).await.ok()?
+}
+
+/// Reports a rejected connection from the node `from` as a problem of the member's peer listener, unless that already has one.
+fn with_refusal(mut status: NodeStatus, from: &str, refusal: Option<Refusal>) -> NodeStatus {
+    let listener = status.certificates.iter_mut().find(|it| it.listener == TrustDomain::Peers.name());
+    if let (Some(listener), Some(refusal)) = (listener, refusal)
+        && listener.problem.is_empty()
+    {
+        listener.problem =
+            format!("{from} cannot open a new connection to it, so restart no node: {refusal}");
+    }
+    status
 }
 
 /// The node's request counters.
@@ -159,8 +189,11 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
     // The role in the membership is the one that counts. It was copied from the configuration when the node joined.
     let role =
         metrics.membership_config.membership().get_node(&id).map_or(replica.member.role(), Member::role);
-    let problem =
-        if problem.is_empty() && role != replica.member.role() { changed_role(role) } else { problem };
+    let problem = match problem.is_empty() {
+        true if role != replica.member.role() => changed_role(role),
+        true if replica.audit.is_none() => NOT_AUDITED.to_owned(),
+        _ => problem,
+    };
     NodeStatus {
         member: Some(Member { role: role.into(), ..replica.member.clone() }),
         state: state.into(),

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use hyper_util::rt::TokioIo;
-use tokio::io::AsyncBufReadExt as _;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
@@ -28,6 +28,21 @@ impl Tls {
     pub fn connect_to_host(self: &Arc<Self>, endpoint: &Endpoint) -> Channel {
         let host = |uri: &Uri| uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
         self.connect(endpoint, TrustDomain::Clients, host)
+    }
+
+    /// Opens a new connection to a peer, and returns why either end rejects it. Open connections cannot tell, because the
+    /// certificates may have changed since their handshakes. Returns `None` if it succeeds, or fails for a transient reason.
+    pub async fn probe_peer(&self, address: &str, name: Option<&str>) -> Option<Refusal> {
+        let uri: Uri = format!("http://{address}").parse().ok()?;
+        let stream = machine::dial(&uri).await.ok()?;
+        let mut secured = match self.secure(stream, TrustDomain::Peers, files::dns_name(name)).await {
+            Ok(secured) => secured,
+            Err(error) => return error.downcast_ref::<Refusal>().cloned(),
+        };
+        // The peer's verdict on this node's certificate arrives after the handshake.
+        let error = secured.read_u8().await.err()?;
+        let current = self.current();
+        Refusal::of(&error, (&current, TrustDomain::Peers), None)
     }
 
     fn connect(

@@ -130,6 +130,35 @@ pub fn ends(node: &NodeStatus) -> impl Iterator<Item = (TrustDomain, Ends)> {
     node.certificates.iter().map(|one| (listener(one), summary(one)))
 }
 
+/// A listener that lacks a revocation list which the same listener of another node has.
+pub(super) struct ListGap<'a> {
+    pub node: &'a NodeStatus,
+    pub other: &'a NodeStatus,
+    /// The setting that names the listener's directory.
+    pub setting: &'static str,
+    /// True if the listener has no list at all. Other gaps also occur while new lists are distributed or a CA is rotated.
+    pub has_none: bool,
+}
+
+/// Compares the nodes' revocation lists by issuer and next update. Skips nodes of release 0.3.0, which do not report theirs.
+pub(super) fn list_gaps(nodes: &[NodeStatus]) -> Vec<ListGap<'_>> {
+    fn lists(status: &CertificateStatus) -> impl Iterator<Item = &CertificateExpiry> {
+        status.expiries.iter().filter(|one| one.part() == CertificatePart::RevocationList)
+    }
+    let listeners = || nodes.iter().flat_map(|node| node.certificates.iter().map(move |one| (node, one)));
+    let mut gaps = Vec::new();
+    for (node, own) in listeners().filter(|(_, own)| !own.expiries.is_empty()) {
+        let lacks = |list: &CertificateExpiry| {
+            !lists(own).any(|it| it.name == list.name && it.ends_ms >= list.ends_ms)
+        };
+        let ahead = listeners().find(|(_, its)| its.listener == own.listener && lists(its).any(lacks));
+        if let Some((other, _)) = ahead {
+            gaps.push(ListGap { node, other, setting: setting(own), has_none: lists(own).next().is_none() });
+        }
+    }
+    gaps
+}
+
 fn listener(status: &CertificateStatus) -> TrustDomain {
     if status.listener == TrustDomain::Peers.name() { TrustDomain::Peers } else { TrustDomain::Clients }
 }

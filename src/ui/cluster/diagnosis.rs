@@ -82,7 +82,10 @@ impl Diagnosis {
             Some(trouble) => Self::new(Finding::Trouble, trouble.text(node)),
             None => Self::new(Finding::Well, tr(m::DIAGNOSIS_NODE_WELL)),
         };
-        diagnosis.and(wrong_setting(node)).and(urgent_certificate(node, now_ms()))
+        diagnosis
+            .and(encryption_problem(node))
+            .and(wrong_setting(node))
+            .and(urgent_certificate(node, now_ms()))
     }
 
     /// Diagnoses a cluster. The first node must be the contacted one. The status of the others is as that node sees it.
@@ -96,7 +99,7 @@ impl Diagnosis {
         if !is_asked_a_member(nodes) {
             return diagnosis;
         }
-        match (BackupHealth::of(nodes), diagnosis.finding) {
+        let mut diagnosis = match (BackupHealth::of(nodes), diagnosis.finding) {
             (BackupHealth::Absent, Finding::Well) => {
                 Self::new(Finding::Well, localize(m::HealthWellWithoutBackup { count: nodes.len() }))
             }
@@ -105,11 +108,18 @@ impl Diagnosis {
                 diagnosis.and(Some(localize(m::HEALTH_BACKUP_UNKNOWN)))
             }
             _ => diagnosis,
+        };
+        // Lists also differ in a healthy cluster while new ones are distributed, so this remark does not change the finding.
+        if let Some(gap) = certificates::list_gaps(nodes).into_iter().find(|gap| !gap.has_none) {
+            let (node, other, setting) = (name(gap.node), name(gap.other), gap.setting);
+            let next = localize(m::HealthRevocationListsDiffer { node, other, setting });
+            diagnosis.text = localize(m::HealthNextProblem { first: diagnosis.text, next });
         }
+        diagnosis
     }
 
-    /// Like [`Diagnosis::at`], with the same finding, but without the remark that no node writes a backup. JSON output has a
-    /// separate field for that, and programs compare its summary with `all well: N nodes`.
+    /// Like [`Diagnosis::at`], with the same finding, but without the remarks on an absent backup and differing revocation
+    /// lists. JSON output has separate fields for those, and programs compare its summary with `all well: N nodes`.
     pub fn of_problems(nodes: &[NodeStatus], now_ms: u64) -> Self {
         let service = Self::of_service(nodes);
         if !is_asked_a_member(nodes) {
@@ -118,6 +128,8 @@ impl Diagnosis {
         let stopped = names(backup::stopped(nodes)).map(|nodes| localize(m::HealthBackupStopped { nodes }));
         let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
         let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
+        let service = service.and(nodes.iter().find_map(encryption_problem));
+        let service = service.and(missing_revocation_list(nodes));
         service.and(stopped).and(failing).and(certificate).and(nodes.iter().find_map(wrong_setting))
     }
 
@@ -190,10 +202,23 @@ fn wrong_setting(node: &NodeStatus) -> Option<String> {
     has_wrong_setting(node).then(|| localize(m::HealthWrongSetting { node: name(node) }))
 }
 
+/// Describes a master key file with which the node could not start again, or files that it cannot encrypt.
+fn encryption_problem(node: &NodeStatus) -> Option<String> {
+    let problem = node.encryption.as_ref().map(|it| &it.problem).filter(|problem| !problem.is_empty())?;
+    Some(localize(m::HealthCertificate { node: name(node), problem }))
+}
+
 /// Describes a certificate of the node that has expired or is about to.
 fn urgent_certificate(node: &NodeStatus, now_ms: u64) -> Option<String> {
     let urgent = certificates::warnings(node, now_ms).into_iter().find(|it| it.urgency == Urgency::Now)?;
     Some(localize(m::HealthCertificate { node: name(node), problem: urgent.text }))
+}
+
+/// Describes a node that has no revocation list although another node has one.
+fn missing_revocation_list(nodes: &[NodeStatus]) -> Option<String> {
+    let gap = certificates::list_gaps(nodes).into_iter().find(|gap| gap.has_none)?;
+    let (node, other, setting) = (name(gap.node), name(gap.other), gap.setting);
+    Some(localize(m::HealthRevocationListMissing { node, other, setting }))
 }
 
 fn waiting(node: &NodeStatus) -> Diagnosis {

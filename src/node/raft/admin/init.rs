@@ -133,22 +133,19 @@ impl Node {
         Ok(voters)
     }
 
-    /// Rejects a new cluster if a node in `known_peers` still holds an existing one.
+    /// Rejects a new cluster if a node in `known_peers` still holds an existing one, or runs but cannot be asked.
     async fn check_known_peers(&self, me: &Me, listed: &[String]) -> Result<(), Error> {
         let known = self.config.known_peers.iter().flat_map(|peers| peers.split(',')).map(str::trim);
-        let asked =
-            known.filter(|address| listed.iter().all(|one| one != address)).map(|address| async move {
-                let answer =
-                    timeout(KNOWN_PEER_TIMEOUT, ask(me, To::stranger(address), "")).await.ok()?.ok()?;
-                answer.formed.then_some((address, answer.cluster_id))
-            });
-        let Some((address, cluster_id)) = join_all(asked).await.into_iter().flatten().next() else {
+        let asked = known
+            .filter(|address| listed.iter().all(|one| one != address))
+            .map(|address| async move { Some((address, objection(me, address).await?)) });
+        let Some((address, objection)) = join_all(asked).await.into_iter().flatten().next() else {
             return Ok(());
         };
         Err(state(format!(
-            "the node at {address}, which is in known_peers, holds the data of cluster {cluster_id}, so no new cluster was \
-             formed. If the listed nodes lost their disks, use `dancu recover` or `dancu restore`. To start an empty \
-             cluster, remove that node from known_peers"
+            "the node at {address}, which is in known_peers, {objection}, so no new cluster was formed. If the listed nodes \
+             lost their disks, use `dancu recover` or `dancu restore`. To start an empty cluster, remove that node from \
+             known_peers"
         )))
     }
 
@@ -166,6 +163,15 @@ impl Node {
             sleep(Duration::from_millis(50)).await;
         }
     }
+}
+
+/// Why the node at this address rules out a new cluster; `None` if it has no cluster or is not running.
+async fn objection(me: &Me, address: &str) -> Option<String> {
+    if let Ok(answer) = timeout(KNOWN_PEER_TIMEOUT, ask(me, To::stranger(address), "")).await.ok()? {
+        return answer.formed.then(|| format!("holds the data of cluster {}", answer.cluster_id));
+    }
+    let refusal = timeout(KNOWN_PEER_TIMEOUT, me.tls.as_ref()?.probe_peer(address, None)).await.ok()??;
+    Some(format!("may hold the data of a cluster and cannot be asked until TLS works ({refusal})"))
 }
 
 /// Checks that all listed nodes belong to the cluster that one of them has formed.

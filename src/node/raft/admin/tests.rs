@@ -1,5 +1,7 @@
 //! Tests that forming a cluster and adding a node can be repeated, and what they reject.
 
+use std::fs;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +12,8 @@ use dancu_proto::peer::admin_request::Op;
 use dancu_proto::store::Lineage;
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::metrics::Metrics;
+use dancu_runtime::tls::authority::Authority;
+use dancu_runtime::tls::{Principal, TrustDomain};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
@@ -26,8 +30,12 @@ struct Site {
 }
 
 impl Site {
+    fn empty() -> Self {
+        Self { nodes: Vec::new(), directory: tempfile::tempdir().unwrap() }
+    }
+
     async fn waiting() -> Self {
-        let mut site = Self { nodes: Vec::new(), directory: tempfile::tempdir().unwrap() };
+        let mut site = Self::empty();
         for name in ["c1", "c2", "c3"] {
             site.start(name, Role::Central, None).await;
         }
@@ -36,8 +44,13 @@ impl Site {
 
     /// Starts a node with an empty data directory, and returns its position.
     async fn start(&mut self, name: &str, role: Role, known_peers: Option<String>) -> usize {
+        self.start_with(name, role, |config| config.known_peers = known_peers).await
+    }
+
+    async fn start_with(&mut self, name: &str, role: Role, change: impl FnOnce(&mut NodeConfig)) -> usize {
         let data = self.directory.path().join(self.nodes.len().to_string());
-        let config = NodeConfig { known_peers, ..NodeConfig::loopback(name, role, &data) };
+        let mut config = NodeConfig::loopback(name, role, &data);
+        change(&mut config);
         self.nodes.push(Node::start(config, Arc::new(Metrics::new())).await.unwrap());
         self.nodes.len() - 1
     }
@@ -198,6 +211,83 @@ async fn status_reports_a_role_that_differs_from_the_membership() {
         let status = node.status();
         assert_eq!(status.problem.contains("set role = \"central\""), is_changed, "{status:?}");
         assert_eq!(status.member.unwrap().role(), NodeRole::Central);
+    }
+    site.stop().await;
+}
+
+/// Creates a CA, and returns its directory and those of the certificates that it issues to these nodes.
+fn certified<const N: usize>(names: [&str; N]) -> (TempDir, [PathBuf; N]) {
+    let root = tempfile::tempdir().unwrap();
+    let authority = Authority::init(root.path(), TrustDomain::Peers, 1000).unwrap();
+    (root, names.map(|name| authority.issue(&Principal::node(name), &[], 100).unwrap()))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn init_is_rejected_while_a_known_peer_answers_with_a_tls_error() {
+    let ((_new, [central, fresh]), (_old, [stale])) = (certified(["c1", "p2"]), certified(["p1"]));
+    let mut site = Site::empty();
+    for (name, tls) in [("p1", stale), ("p2", fresh)] {
+        site.start_with(name, Role::Provincial, |config| config.peer_tls = Some(tls)).await;
+    }
+    for (known, is_rejected) in [(0, true), (1, false)] {
+        let settings = (Some(central.clone()), Some(site.address(known)));
+        let change = |config: &mut NodeConfig| (config.peer_tls, config.known_peers) = settings;
+        let node = site.start_with("c1", Role::Central, change).await;
+        let formed = site.init(node, &[node]).await;
+        assert_eq!(site.nodes[node].about().cluster_id.is_empty(), is_rejected, "{formed:?}");
+        if is_rejected {
+            assert_rejected(formed, "cannot be asked until TLS works");
+        }
+    }
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_reports_an_untrusted_certificate_that_open_connections_hide() {
+    let names = ["c1", "c2", "c3"];
+    let ((_old, folders), (_new, [renewed])) = (certified(names), certified(["c3"]));
+    let mut site = Site::empty();
+    for (name, tls) in names.into_iter().zip(&folders) {
+        site.start_with(name, Role::Central, |config| config.peer_tls = Some(tls.clone())).await;
+    }
+    site.init(0, &[0, 1, 2]).await.unwrap();
+    // Waits until the node gets a status from all three, with this many certificate problems.
+    let reports = async |node: usize, expected: usize| {
+        let end = deadline();
+        loop {
+            let all = site.nodes[node].cluster_status().await;
+            let listeners: Vec<_> = all.iter().flat_map(|status| &status.certificates).collect();
+            let problems = listeners.iter().filter(|it| !it.problem.is_empty()).count();
+            if (listeners.len(), problems) == (3, expected) {
+                break;
+            }
+            assert!(Instant::now() < end, "{listeners:?}");
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    reports(0, 0).await;
+    reports(2, 0).await;
+
+    let both = [&folders[2], &renewed].map(|it| fs::read_to_string(it.join("authority.pem")).unwrap());
+    fs::write(folders[2].join("authority.pem"), both.concat()).unwrap();
+    for file in ["holder.key", "holder.pem"] {
+        fs::copy(renewed.join(file), folders[2].join(file)).unwrap();
+    }
+    site.nodes[2].reload_certificates().await;
+    reports(0, 1).await;
+    reports(2, 2).await;
+    site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_reports_a_node_without_an_audit_log() {
+    let mut site = Site::empty();
+    for is_enabled in [true, false] {
+        let node = site.start_with("c1", Role::Central, |config| config.audit.enabled = is_enabled).await;
+        site.init(node, &[node]).await.unwrap();
+        let status = site.nodes[node].status();
+        assert_eq!(status.problem.contains("audit.enabled"), !is_enabled, "{status:?}");
+        assert_ne!(status.state(), NodeState::OutOfService);
     }
     site.stop().await;
 }

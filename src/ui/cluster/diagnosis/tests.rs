@@ -312,3 +312,53 @@ fn rejected_files_and_unusable_certificates_are_not_well() {
         }
     }
 }
+
+#[test]
+fn unusable_master_key_file_is_not_well() {
+    let mut nodes = nodes(&[Leader, Follower, Follower], &[]);
+    let problem = "the master key file is missing".to_owned();
+    nodes[1].encryption = Some(dancu_proto::cluster::EncryptionStatus { problem, ..Default::default() });
+    for diagnosis in [Diagnosis::of(&nodes), Diagnosis::of_node(&nodes[1])] {
+        assert_eq!(diagnosis.finding, Finding::Trouble);
+        assert!(diagnosis.text.contains("n2: the master key file"), "{diagnosis:?}");
+    }
+}
+
+#[test]
+fn revocation_lists_are_compared_between_nodes() {
+    use dancu_proto::cluster::{CertificateExpiry, CertificatePart};
+
+    let far = now_ms() + 300 * 86_400_000;
+    let listener = |lists: &[(&str, u64)]| {
+        let expiry = |part: CertificatePart, name: &str, ends_ms| CertificateExpiry {
+            part: part.into(),
+            name: name.to_owned(),
+            ends_ms,
+        };
+        let mut expiries = vec![expiry(CertificatePart::Certificate, "", far)];
+        expiries.extend(lists.iter().map(|&(ca, ends)| expiry(CertificatePart::RevocationList, ca, ends)));
+        CertificateStatus { ends_ms: far, authority_ends_ms: far, expiries, ..CertificateStatus::default() }
+    };
+    let current = listener(&[("CN=A", far)]);
+    let released = CertificateStatus { expiries: Vec::new(), ..current.clone() };
+    let for_peers = CertificateStatus { listener: "peers".to_owned(), ..listener(&[]) };
+    for (third, finding, words) in [
+        (current.clone(), Finding::Well, None),
+        (released, Finding::Well, None),
+        (for_peers, Finding::Well, None),
+        (listener(&[]), Finding::Trouble, Some("n3 has no revocation list in client_tls, but n1 has")),
+        (listener(&[("CN=A", far - 1000)]), Finding::Well, Some("n3 lacks a revocation list that n1 has")),
+        (
+            listener(&[("CN=A", far), ("CN=B", far)]),
+            Finding::Well,
+            Some("n1 lacks a revocation list that n3"),
+        ),
+    ] {
+        let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
+        cluster[0].certificates = vec![current.clone()];
+        cluster[2].certificates = vec![third];
+        let Diagnosis { finding: found, text } = Diagnosis::of(&cluster);
+        assert_eq!(found, finding, "{text}");
+        assert!(words.map_or(!text.contains("revocation"), |words| text.contains(words)), "{text}");
+    }
+}
