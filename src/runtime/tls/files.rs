@@ -227,7 +227,7 @@ impl Content {
             holder,
             expiries,
             authorities: authorities.len() as u64,
-            problem: rejected.as_ref().map(ToString::to_string),
+            problem: rejected.as_ref().or(flaw.as_ref()).map(ToString::to_string),
         };
         Ok((loaded, Flaws { lists: flaw, certificate: rejected }))
     }

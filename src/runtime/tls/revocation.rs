@@ -6,8 +6,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, CertificateRevocationListDer};
+use x509_parser::asn1_rs::Sequence;
+use x509_parser::oid_registry::OID_X509_EXT_ISSUER_DISTRIBUTION_POINT;
 use x509_parser::parse_x509_certificate;
 use x509_parser::prelude::FromDer as _;
 use x509_parser::revocation_list::{CertificateRevocationList, RevokedCertificate};
@@ -37,6 +40,13 @@ pub(super) fn parse(pem: &[u8]) -> Result<Vec<CertificateRevocationListDer<'stat
                 chain::printable(list.issuer())
             ));
         }
+        if !has_supported_algorithm(&der) {
+            return Err(format!(
+                "the list of \"{}\" has an unsupported signature algorithm, so every certificate from that CA would be rejected. \
+                 Have the CA sign it with SHA-256",
+                chain::printable(list.issuer())
+            ));
+        }
         // `dancu certs` gives the same number to lists from the same second. The later one has more entries.
         let entries = list.iter_revoked_certificates().count();
         let age = Reverse((list.last_update().timestamp(), list.crl_number().cloned(), entries));
@@ -50,6 +60,63 @@ pub(super) fn parse(pem: &[u8]) -> Result<Vec<CertificateRevocationListDer<'stat
     }
     lists.sort_by(|(one, _), (other, _)| one.cmp(other));
     Ok(lists.into_iter().map(|(_, der)| der).collect())
+}
+
+/// True if rustls knows the list's signature algorithm. It finds out only during a handshake, which then fails.
+fn has_supported_algorithm(list: &[u8]) -> bool {
+    let algorithm = || {
+        let (_, list) = Sequence::from_der(list).ok()?;
+        let (after_content, _) = Sequence::from_der(&list.content).ok()?;
+        Some(Sequence::from_der(after_content).ok()?.1.content.to_vec())
+    };
+    let supported = ring::default_provider().signature_verification_algorithms.all;
+    algorithm().is_some_and(|id| supported.iter().any(|one| one.signature_alg_id().as_ref() == id))
+}
+
+/// The certificates that lists with a limited scope (an issuing distribution point) revoke.
+///
+/// rustls ignores such a list for a certificate that names another distribution point, as happens after a CA has changed its URL.
+/// A serial number is unique for its issuer, so a certificate that any of the issuer's lists names is revoked.
+#[derive(Debug, Default)]
+pub(super) struct ScopedLists(Vec<ScopedList>);
+
+#[derive(Debug)]
+struct ScopedList {
+    issuer: Vec<u8>,
+    /// The id of the issuer's key.
+    signer: Option<Vec<u8>>,
+    scope: Vec<u8>,
+    serials: BTreeSet<Vec<u8>>,
+}
+
+impl ScopedLists {
+    /// Keeps the first list of each issuer and scope. `lists` must be in the order of [`parse`].
+    pub fn new(lists: &[CertificateRevocationListDer<'_>]) -> Self {
+        let mut kept: Vec<ScopedList> = Vec::new();
+        for (_, list) in lists.iter().filter_map(|der| CertificateRevocationList::from_der(der).ok()) {
+            let scope = list.extensions().iter().find(|it| it.oid == OID_X509_EXT_ISSUER_DISTRIBUTION_POINT);
+            let Some(scope) = scope.map(|extension| extension.value.to_vec()) else { continue };
+            let (issuer, signer) = (list.issuer().as_raw().to_vec(), signer_id(list.extensions()));
+            if !kept.iter().any(|it| (&it.issuer, &it.signer, &it.scope) == (&issuer, &signer, &scope)) {
+                let serials = serials(&list).into_iter().map(<[u8]>::to_vec).collect();
+                kept.push(ScopedList { issuer, signer, scope, serials });
+            }
+        }
+        Self(kept)
+    }
+
+    /// True if one of the lists names this certificate.
+    pub fn revoke(&self, certificate: &CertificateDer<'_>) -> bool {
+        !self.0.is_empty()
+            && parse_x509_certificate(certificate).is_ok_and(|(_, certificate)| {
+                let signer = signer_id(certificate.extensions());
+                self.0.iter().any(|list| {
+                    list.issuer == certificate.issuer().as_raw()
+                        && list.signer.as_ref().zip(signer.as_ref()).is_none_or(|(one, other)| one == other)
+                        && list.serials.contains(certificate.raw_serial())
+                })
+            })
+    }
 }
 
 /// Checks that replacing the lists `before` with `after` readmits no certificate by accident. Both must be in the order of
@@ -99,7 +166,9 @@ fn in_force<'a>(
 
 fn has_same_issuer(one: &CertificateRevocationList<'_>, other: &CertificateRevocationList<'_>) -> bool {
     one.issuer().as_raw() == other.issuer().as_raw()
-        && signer_id(one).zip(signer_id(other)).is_none_or(|(one, other)| one == other)
+        && signer_id(one.extensions())
+            .zip(signer_id(other.extensions()))
+            .is_none_or(|(one, other)| one == other)
 }
 
 /// True if the issuer of the list is this CA, or may be an intermediate CA below it.

@@ -2,6 +2,7 @@
 
 mod existing_pki;
 mod openssl;
+mod revocation_lists;
 mod rollback;
 
 use std::fs;

@@ -25,6 +25,7 @@ use x509_parser::parse_x509_certificate;
 use x509_parser::prelude::{FromDer as _, X509Extension};
 use x509_parser::revocation_list::CertificateRevocationList;
 
+use super::revocation::ScopedLists;
 use super::{Principal, chain, files};
 
 tokio::task_local! {
@@ -42,6 +43,7 @@ pub(super) struct Verifier {
     /// The names of the CAs, which a client can use to choose its certificate.
     authorities: Vec<DistinguishedName>,
     algorithms: WebPkiSupportedAlgorithms,
+    scoped: ScopedLists,
 }
 
 impl Verifier {
@@ -63,6 +65,7 @@ impl Verifier {
             intermediates,
             authorities: Vec::new(),
             algorithms,
+            scoped: ScopedLists::new(lists),
         };
         for authority in authorities {
             let mut roots = RootCertStore::empty();
@@ -100,6 +103,26 @@ impl Verifier {
         presented.iter().chain(&self.intermediates).cloned().collect()
     }
 
+    /// Runs `verify` with the candidates for the chain, and also applies the lists that rustls may ignore.
+    fn verify_chain<T>(
+        &self,
+        certificate: &CertificateDer<'_>,
+        candidates: &[CertificateDer<'_>],
+        verify: impl Fn(&[CertificateDer<'_>]) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let verified = verify(candidates)?;
+        let revoked = || Error::InvalidCertificate(CertificateError::Revoked);
+        if self.scoped.revoke(certificate) {
+            return Err(revoked());
+        }
+        // A revoked intermediate CA matters only if the chain needs it.
+        let kept: Vec<_> = candidates.iter().filter(|one| !self.scoped.revoke(one)).collect();
+        if kept.len() == candidates.len() {
+            return Ok(verified);
+        }
+        verify(&kept.into_iter().cloned().collect::<Vec<_>>()).map_err(|_| revoked())
+    }
+
     /// The next time, from `now` on, at which a certificate that may be part of this chain expires.
     pub fn next_expiry(&self, presented: &[CertificateDer<'_>], now: u64) -> u64 {
         let candidates = self.candidates(presented);
@@ -125,7 +148,7 @@ pub(super) fn is_from_other_ca_with_same_name(
     else {
         return false;
     };
-    let signer = signer_id(&list);
+    let signer = signer_id(list.extensions());
     let own = key_id(authority.extensions(), |extension| match extension {
         ParsedExtension::SubjectKeyIdentifier(id) => Some(id.0.to_vec()),
         _ => None,
@@ -134,9 +157,9 @@ pub(super) fn is_from_other_ca_with_same_name(
         && signer.is_some_and(|signer| own.is_some_and(|own| signer != own))
 }
 
-/// The id of the key that signed a list, if the list states it.
-pub(super) fn signer_id(list: &CertificateRevocationList<'_>) -> Option<Vec<u8>> {
-    key_id(list.extensions(), |extension| match extension {
+/// The id of the key that signed a list or a certificate, if its extensions state it.
+pub(super) fn signer_id(extensions: &[X509Extension<'_>]) -> Option<Vec<u8>> {
+    key_id(extensions, |extension| match extension {
         ParsedExtension::AuthorityKeyIdentifier(id) => id.key_identifier.as_ref().map(|id| id.0.to_vec()),
         _ => None,
     })
@@ -210,7 +233,11 @@ impl ClientCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         let between = self.candidates(between);
-        any(&self.clients, certificate, |one| one.verify_client_cert(certificate, &between, now))
+        any(&self.clients, certificate, |one| {
+            self.verify_chain(certificate, &between, |between| {
+                one.verify_client_cert(certificate, between, now)
+            })
+        })
     }
 
     signatures!();
@@ -226,7 +253,11 @@ impl ServerCertVerifier for Verifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let between = self.candidates(between);
-        any(&self.servers, certificate, |one| one.verify_server_cert(certificate, &between, name, ocsp, now))
+        any(&self.servers, certificate, |one| {
+            self.verify_chain(certificate, &between, |between| {
+                one.verify_server_cert(certificate, between, name, ocsp, now)
+            })
+        })
     }
 
     signatures!();

@@ -71,7 +71,8 @@ impl Pki {
     fn ca(&self, name: &str, arguments: &str) {
         let config = format!(
             "[ca]\ndefault_ca=this\n[this]\ndatabase={name}.index\ncrlnumber={name}.number\nnew_certs_dir=.\nrand_serial=yes\n\
-             unique_subject=no\ndefault_md=sha256\npolicy=policy\n[policy]\ncommonName=supplied\n"
+             unique_subject=no\ndefault_md=sha256\npolicy=policy\n[policy]\ncommonName=supplied\n\
+             [scoped]\nissuingDistributionPoint=critical,@scope\n[scope]\nfullname=URI:http://new.example/{name}.crl\n"
         );
         if !self.at(&format!("{name}.cnf")).exists() {
             for (extension, content) in [("cnf", &*config), ("index", ""), ("number", "01\n")] {
@@ -107,9 +108,14 @@ impl Pki {
 
     /// A new revocation list of this CA, whose next update is due after this many seconds.
     pub fn list(&self, issuer: &str, seconds: i64) -> String {
+        self.list_with(issuer, seconds, "")
+    }
+
+    /// Like [`Pki::list`], with further options for `openssl ca`.
+    pub fn list_with(&self, issuer: &str, seconds: i64, options: &str) -> String {
         let period =
             format!("-crl_lastupdate {} -crl_nextupdate {}", self.date(-10 * DAY), self.date(seconds));
-        self.ca(issuer, &format!("-cert {issuer}.crt -gencrl {period} -out list"));
+        self.ca(issuer, &format!("-cert {issuer}.crt -gencrl {period} {options} -out list"));
         fs::read_to_string(self.at("list")).unwrap()
     }
 
