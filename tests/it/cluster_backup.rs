@@ -255,6 +255,21 @@ async fn cluster_backup_reports_a_missing_disk_and_waits_for_it() {
     complains(&cluster, 0, "").await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_backup_reports_a_missing_disk_before_its_first_attempt() {
+    let folder = tempfile::tempdir().unwrap();
+    let [to, key] = ["missing", "backup.key"].map(|name| folder.path().join(name));
+    let public = run(&["backup", "key", text(&key)])["public_key"].as_str().unwrap().to_owned();
+    let cluster = Cluster::start_with(1, 0, |settings| {
+        let (to, key) = (Some(text(&to).to_owned()), Some(public));
+        settings.backup = BackupConfig { to, key, log_every_ms: 3_600_000, ..BackupConfig::default() };
+    })
+    .await;
+    complains(&cluster, 0, "there is no such folder").await;
+    let check = run(&["node", "--check", "--config", text(cluster.fleet.nodes[0].config_file())]);
+    assert!(check["warnings"].to_string().contains("there is no such folder"), "{check}");
+}
+
 /// The fixture is described in src/node/backup/tests/restoring.rs.
 #[test]
 fn backup_of_an_earlier_version_is_restored_and_its_losses_are_reported() {

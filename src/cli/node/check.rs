@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::sync::mpsc;
 
 use clap::{Args as _, Command};
-use dancu_node::backup::{PublicKey, SharedDisk};
+use dancu_node::backup::{Place, PublicKey, SharedDisk};
 use dancu_node::raft::Node;
 use dancu_node::storage::data_dir::{Identity, UNFINISHED};
 use dancu_runtime::config::{Environment, NodeConfig};
@@ -70,6 +70,10 @@ fn report(config: &NodeConfig, environment: &Environment) -> Result<Report, Fail
     let exposed = keys.filter(|key| is_inside(key, &config.data_dir));
     warnings.extend(exposed.map(|key| localize(m::NodeCheckKeyInData { path: key.display() })));
 
+    if !config.audit.enabled {
+        warnings.push(localize(m::NODE_CHECK_NOT_AUDITED));
+    }
+
     let mut not_checked =
         vec![localize(m::NODE_CHECK_NETWORK), localize(m::NODE_CHECK_DATA), localize(m::NODE_CHECK_ROLE)];
     if let (Some(to), Some(key)) = (&config.backup.to, &config.backup.key) {
@@ -81,15 +85,16 @@ fn report(config: &NodeConfig, environment: &Environment) -> Result<Report, Fail
     Ok(Report { checked, warnings, not_checked })
 }
 
-/// Warns if the backup is on the node's own disk. A network file system may hang, so the wait for it is limited.
+/// Warns if the backup's location is missing or on the node's own disk. A network file system may hang, so the wait is limited.
 fn backup_disk_warning(place: &str, data_dir: &Path) -> Option<String> {
     let (sender, receiver) = mpsc::channel();
     let (to, data_dir) = (place.to_owned(), data_dir.to_owned());
-    std::thread::spawn(move || sender.send(SharedDisk::of(&to, &data_dir)));
+    std::thread::spawn(move || sender.send(Place::open(&to).map(|_| SharedDisk::of(&to, &data_dir))));
     match receiver.recv_timeout(std::time::Duration::from_secs(5)) {
-        Ok(None) => None,
-        Ok(Some(SharedDisk::DataDirectory)) => Some(localize(m::NodeCheckBackupInData { place })),
-        Ok(Some(_)) => Some(localize(m::NodeCheckBackupOwnDisk { place })),
+        Ok(Err(error)) => Some(error.to_string()),
+        Ok(Ok(None)) => None,
+        Ok(Ok(Some(SharedDisk::DataDirectory))) => Some(localize(m::NodeCheckBackupInData { place })),
+        Ok(Ok(Some(_))) => Some(localize(m::NodeCheckBackupOwnDisk { place })),
         Err(_) => Some(localize(m::NodeCheckBackupHangs { place })),
     }
 }
@@ -185,6 +190,15 @@ mod tests {
         assert!(!directory.path().join("new").exists());
         assert!(matches!(&report.warnings[..], [only] if only.contains("DANCU_COLOR")), "{report:?}");
         assert!(report.not_checked.concat().contains("ports"), "{report:?}");
+    }
+
+    #[test]
+    fn check_warns_that_auditing_is_off() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut config = secure(directory.path());
+        config.audit.enabled = false;
+        let report = report(&config, &Environment::default()).unwrap();
+        assert!(matches!(&report.warnings[..], [only] if only.contains("audit.enabled")), "{report:?}");
     }
 
     #[test]

@@ -232,10 +232,16 @@ pub fn start(replica: &Arc<Replica>) {
     if let Some(archiving) = &replica.archiving {
         replica.metrics.backup_newest_seconds.set(now_ms() / 1000);
         replica.metrics.backup_audit_newest_seconds.set(now_ms() / 1000);
-        let to = archiving.to.clone();
+        let (to, weak) = (archiving.to.clone(), Arc::downgrade(replica));
         // Not awaited, because a directory on another machine may hang forever.
         drop(background::run(move || {
             if let Err(why) = try_place(&to) {
+                // The first attempt to archive may be up to an hour away, and replaces this problem with its own result.
+                if let Some(archiving) =
+                    weak.upgrade().as_ref().and_then(|replica| replica.archiving.as_ref())
+                {
+                    archiving.record(why.clone(), false);
+                }
                 tracing::error!(why, "NOTHING IS BACKED UP");
             }
         }));

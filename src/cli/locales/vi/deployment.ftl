@@ -50,3 +50,4 @@ enroll-no-cluster = chưa có cụm nên chưa cấp chứng thư nào. Hãy ch�
 enroll-unreachable = tại { $address } không có `dancu cluster join` hay nút nào của cụm này trả lời: { $error }
 enroll-not-stored = { $address } chưa xác nhận đã lưu chứng thư: { $error }. Hãy chạy lại lệnh này
 enroll-not-started = { $name } đã có chứng thư nhưng chưa khởi động. Hãy xem nhật ký của nút, rồi chạy lại lệnh này
+node-check-not-audited = `audit.enabled` đang tắt, nên các lượt đọc mà nút này phục vụ sẽ không có trong nhật ký truy cập
