@@ -35,7 +35,8 @@ async fn cluster_load_blocked_log_sink_does_not_stall_the_node() {
     let begun = Instant::now();
     let mut reads = 0;
     while cluster.metric(0, "log_lines_dropped_total") == 0.0 {
-        assert!(begun.elapsed() < TIMEOUT, "{reads} reads filled no log");
+        // Each read logs at least one line, and the node queues 16,384.
+        assert!(reads < 30_000, "{reads} reads filled no log");
         for _ in 0..200 {
             let read = api::read(api::by_id(&citizen(1).personal_id), ReadOptions::default());
             registry.read_person(api::within(Duration::from_secs(5), read)).await.unwrap();
