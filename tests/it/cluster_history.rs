@@ -1,6 +1,6 @@
 //! Tests that deleting old versions of records (history compaction) has the same result at every node, whichever node leads.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use dancu::config::NodeConfig;
 use dancu::proto::registry::{Consistency, PatchPerson, Person};
@@ -78,4 +78,29 @@ async fn cluster_history_is_compacted_equally_under_every_leader() {
     let moved = Person { permanent_residence: Some(home), ..citizen(1) };
     cluster.holds_exactly(&[(api::by_uid(uid), moved)]).await;
     cluster.assert_no_errors();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_history_survives_a_leader_with_a_shorter_retention() {
+    const LONGER_MS: u64 = 8_000;
+    let mut cluster = Cluster::start_with(3, 0, short_history).await;
+    let leader = cluster.leader().await;
+    for follower in [(leader + 1) % 3, (leader + 2) % 3] {
+        let node = cluster.node(follower);
+        node.stop(TIMEOUT).unwrap();
+        let mut config = node.config().clone();
+        config.history.retention_ms = LONGER_MS;
+        std::fs::write(node.config_file(), config.to_toml().unwrap()).unwrap();
+        cluster.restart(follower).await;
+    }
+
+    let client = cluster.client(0);
+    let create = api::create("unused", citizen(1)).create.unwrap();
+    let uid = client.create(client.context(), create).await.unwrap().written.unwrap().person_uid;
+    let before_the_move = Instant::now();
+    let moved = move_to(&cluster, 0, uid, "a move").await;
+    begins_at(&cluster, moved).await;
+    // The log's timestamps are rounded to milliseconds.
+    let kept = before_the_move.elapsed() + Duration::from_millis(10);
+    assert!(kept >= Duration::from_millis(LONGER_MS), "the first version was deleted after {kept:?}");
 }

@@ -6,16 +6,20 @@
 //! deletes only a few versions, so that it does not delay writes for long. No command is proposed while there is nothing to
 //! delete.
 //!
-//! The cutoff is computed from the timestamps of log entries, which a single wrong clock cannot shift: see `clocks.rs`.
+//! The cutoff is computed from the timestamps of log entries, which a single wrong clock cannot shift: see `clocks.rs`. Nor can a single
+//! wrong setting: the leader asks the other voters for theirs, and applies the longest period.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{CompactHistory, reply};
 use dancu_runtime::machine;
+use tokio::time::Instant;
 
 use crate::raft::error::ProposeError;
+use crate::raft::leader;
 use crate::raft::replica::{Replica, upgrade_after};
 
 /// Maximum number of versions that one log entry deletes.
@@ -37,10 +41,38 @@ pub fn start(replica: &Arc<Replica>, retention_ms: u64) {
 async fn enforce_retention(replica: Weak<Replica>, retention_ms: u64) {
     // Check every tenth of the retention period, because tests use very short periods.
     let look = Duration::from_millis(retention_ms / 10).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1);
+    // The agreed period, and when the voters were asked for it. A hung voter must not delay every step.
+    let mut agreed: Option<(u64, Instant)> = None;
     let mut pause = Duration::ZERO;
     while let Some(replica) = upgrade_after(&replica, pause).await {
-        pause = if step(&replica, retention_ms).await { PAUSE } else { look };
+        if agreed.is_none_or(|(_, asked)| asked.elapsed() > POLL_INTERVAL.1) {
+            agreed = agreed_period(&replica, retention_ms).await.map(|period| (period, Instant::now()));
+        }
+        pause = match agreed {
+            Some((period, _)) if step(&replica, period).await => PAUSE,
+            _ => {
+                agreed = None;
+                look
+            }
+        };
     }
+}
+
+/// The longest retention period among the voters that respond. `None` if this node is not the leader, if no quorum responds, or
+/// if one of them keeps history forever. A voter of release 0.3.0 reports no period, and counts as agreeing.
+async fn agreed_period(replica: &Replica, own_ms: u64) -> Option<u64> {
+    if !replica.leads() {
+        return None;
+    }
+    let asked = leader::others(&replica.raft).filter(|(_, voter)| *voter).map(|(member, _)| async move {
+        let status = replica.calls.status(&member).await.ok()?;
+        Some((member.node_id, status.retention.map_or(own_ms, |retention| retention.history_ms)))
+    });
+    let mut periods: BTreeMap<u64, u64> =
+        futures::future::join_all(asked).await.into_iter().flatten().collect();
+    periods.insert(replica.identity.node_id, own_ms);
+    let has_quorum = leader::is_majority(&replica.raft, |id| periods.contains_key(id));
+    periods.values().copied().max().filter(|_| has_quorum && periods.values().all(|period| *period > 0))
 }
 
 /// Deletes one batch of versions, if this node is the leader and any are due. Returns true if there may be more.

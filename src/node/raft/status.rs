@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use dancu_domain::level::HIGHEST;
 use dancu_proto::cluster::{
-    BackgroundProgress, CallCounters, EncryptionState, Member, NodeRole, NodeState, NodeStatus, RoundTrip,
-    SnapshotProgress,
+    BackgroundProgress, CallCounters, EncryptionState, Member, NodeRole, NodeState, NodeStatus, Retention,
+    RoundTrip, SnapshotProgress,
 };
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::{Refusal, TrustDomain};
@@ -46,6 +46,10 @@ impl Node {
             calls: Some(calls(self.metrics())),
             background: background(self.metrics()),
             backup_node_ids: self.replica().map(|replica| backup_node_ids(replica)).unwrap_or_default(),
+            retention: Some(Retention {
+                history_ms: self.config.history.retention_ms,
+                audit_days: self.config.audit.retention_days,
+            }),
             ..status
         }
     }

@@ -15,9 +15,10 @@
 #[cfg(test)]
 mod tests;
 
-use dancu_proto::cluster::{NodeState, NodeStatus, StallCause};
+use dancu_proto::cluster::{NodeRole, NodeState, NodeStatus, StallCause};
 use dancu_runtime::config::StorageConfig;
 use dancu_runtime::machine::{DiskSpace, now_ms};
+use dancu_runtime::tls::TrustDomain;
 
 use super::advice::Urgency;
 use super::backup::{self, BackupHealth};
@@ -109,17 +110,16 @@ impl Diagnosis {
             }
             _ => diagnosis,
         };
-        // Lists also differ in a healthy cluster while new ones are distributed, so this remark does not change the finding.
-        if let Some(gap) = certificates::list_gaps(nodes).into_iter().find(|gap| !gap.has_none) {
-            let (node, other, setting) = (name(gap.node), name(gap.other), gap.setting);
-            let next = localize(m::HealthRevocationListsDiffer { node, other, setting });
+        // Both also occur in a healthy cluster, while nodes are added or lists are distributed, so they do not change the finding.
+        for next in unpromoted(nodes).into_iter().chain(differing_revocation_lists(nodes)) {
             diagnosis.text = localize(m::HealthNextProblem { first: diagnosis.text, next });
         }
         diagnosis
     }
 
-    /// Like [`Diagnosis::at`], with the same finding, but without the remarks on an absent backup and differing revocation
-    /// lists. JSON output has separate fields for those, and programs compare its summary with `all well: N nodes`.
+    /// Like [`Diagnosis::at`], with the same finding, but without the remarks on an absent backup, central nodes that do not vote
+    /// and differing revocation lists. JSON output has separate fields for those, and programs compare its summary with
+    /// `all well: N nodes`.
     pub fn of_problems(nodes: &[NodeStatus], now_ms: u64) -> Self {
         let service = Self::of_service(nodes);
         if !is_asked_a_member(nodes) {
@@ -129,7 +129,10 @@ impl Diagnosis {
         let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
         let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
         let service = service.and(nodes.iter().find_map(encryption_problem));
-        let service = service.and(missing_revocation_list(nodes));
+        let service = service
+            .and(missing_revocation_list(nodes))
+            .and(missing_tls(nodes))
+            .and(differing_retention(nodes));
         service.and(stopped).and(failing).and(certificate).and(nodes.iter().find_map(wrong_setting))
     }
 
@@ -195,7 +198,11 @@ fn names<'a>(nodes: impl Iterator<Item = &'a NodeStatus>) -> Option<String> {
 
 /// Whether a node serves, but reports that its configuration contradicts the cluster.
 pub(super) fn has_wrong_setting(node: &NodeStatus) -> bool {
-    !node.problem.is_empty() && (is_participating(node) || node.state() == NodeState::Learner)
+    !node.problem.is_empty() && is_serving(node)
+}
+
+fn is_serving(node: &NodeStatus) -> bool {
+    is_participating(node) || node.state() == NodeState::Learner
 }
 
 fn wrong_setting(node: &NodeStatus) -> Option<String> {
@@ -219,6 +226,50 @@ fn missing_revocation_list(nodes: &[NodeStatus]) -> Option<String> {
     let gap = certificates::list_gaps(nodes).into_iter().find(|gap| gap.has_none)?;
     let (node, other, setting) = (name(gap.node), name(gap.other), gap.setting);
     Some(localize(m::HealthRevocationListMissing { node, other, setting }))
+}
+
+/// Describes a node that lacks one of the revocation lists of another node.
+fn differing_revocation_lists(nodes: &[NodeStatus]) -> Option<String> {
+    let gap = certificates::list_gaps(nodes).into_iter().find(|gap| !gap.has_none)?;
+    let (node, other, setting) = (name(gap.node), name(gap.other), gap.setting);
+    Some(localize(m::HealthRevocationListsDiffer { node, other, setting }))
+}
+
+/// Describes a node that serves clients without TLS although another node requires it.
+fn missing_tls(nodes: &[NodeStatus]) -> Option<String> {
+    let has_tls =
+        |node: &NodeStatus| certificates::ends(node).any(|(listener, _)| listener == TrustDomain::Clients);
+    let other = nodes.iter().find(|node| has_tls(node))?;
+    let node = nodes.iter().find(|node| is_serving(node) && !has_tls(node))?;
+    Some(localize(m::HealthPlaintext { node: name(node), other: name(other) }))
+}
+
+/// Lists the central nodes that serve but do not vote.
+fn unpromoted(nodes: &[NodeStatus]) -> Option<String> {
+    let is_central =
+        |node: &NodeStatus| node.member.as_ref().is_some_and(|it| it.role() == NodeRole::Central);
+    let learners = nodes.iter().filter(|node| is_central(node) && is_serving(node) && !node.voter);
+    names(learners).map(|nodes| localize(m::HealthUnpromoted { nodes }))
+}
+
+/// Describes two voters whose retention settings differ.
+fn differing_retention(nodes: &[NodeStatus]) -> Option<String> {
+    let mut voters = nodes.iter().filter(|node| node.voter).filter_map(|node| Some((node, node.retention?)));
+    let (node, own) = voters.next()?;
+    let (other, its) = voters.find(|(_, its)| *its != own)?;
+    let (setting, value, other_value) = if own.history_ms == its.history_ms {
+        ("audit.retention_days", own.audit_days, its.audit_days)
+    } else {
+        ("history.retention_ms", own.history_ms, its.history_ms)
+    };
+    let (value, other_value) = (value.to_string(), other_value.to_string());
+    Some(localize(m::HealthRetentionDiffers {
+        setting,
+        node: name(node),
+        value,
+        other: name(other),
+        other_value,
+    }))
 }
 
 fn waiting(node: &NodeStatus) -> Diagnosis {

@@ -19,6 +19,15 @@ fn nodes(voters: &[NodeState], learners: &[NodeState]) -> Vec<NodeStatus> {
     (1..).zip(all).map(node).collect()
 }
 
+/// Three voters whose client listeners have certificates that are far from expiry.
+fn secured_nodes() -> Vec<NodeStatus> {
+    let ends_ms = now_ms() + 300 * 86_400_000;
+    let certificate =
+        CertificateStatus { ends_ms, authority_ends_ms: ends_ms, ..CertificateStatus::default() };
+    let secured = |node| NodeStatus { certificates: vec![certificate.clone()], ..node };
+    nodes(&[Leader, Follower, Follower], &[]).into_iter().map(secured).collect()
+}
+
 use NodeState::{Candidate, Follower, Leader, Learner, OutOfService, Unspecified as Gone, Waiting};
 
 #[test]
@@ -285,7 +294,7 @@ fn certificate_that_is_about_to_expire_is_not_well() {
         (now + 300 * DAY, now + DAY, Finding::Trouble),
         (now + 300 * DAY, now - DAY, Finding::Trouble),
     ] {
-        let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
+        let mut cluster = secured_nodes();
         let listener = "peers".to_owned();
         cluster[2].certificates =
             vec![CertificateStatus { listener, ends_ms, authority_ends_ms, ..CertificateStatus::default() }];
@@ -304,7 +313,7 @@ fn rejected_files_and_unusable_certificates_are_not_well() {
         CertificateStatus { rejected_files: "the reason".to_owned(), ..good.clone() },
         CertificateStatus { problem: "the reason".to_owned(), ..good.clone() },
     ] {
-        let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
+        let mut cluster = secured_nodes();
         cluster[2].certificates = vec![good.clone(), bad];
         for Diagnosis { finding, text } in [Diagnosis::of(&cluster), Diagnosis::of_node(&cluster[2])] {
             assert_eq!(finding, Finding::Trouble, "{text}");
@@ -356,9 +365,73 @@ fn revocation_lists_are_compared_between_nodes() {
     ] {
         let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
         cluster[0].certificates = vec![current.clone()];
-        cluster[2].certificates = vec![third];
+        cluster[1].certificates = vec![current.clone()];
+        let clients = (third.listener == "peers").then(|| current.clone());
+        cluster[2].certificates = clients.into_iter().chain([third]).collect();
         let Diagnosis { finding: found, text } = Diagnosis::of(&cluster);
         assert_eq!(found, finding, "{text}");
         assert!(words.map_or(!text.contains("revocation"), |words| text.contains(words)), "{text}");
     }
+}
+
+#[test]
+fn retention_is_compared_between_voters() {
+    use dancu_proto::cluster::Retention;
+
+    let usual = Retention { history_ms: 0, audit_days: 3650 };
+    for (third, voter, words) in [
+        (Some(usual), true, None),
+        (None, true, None),
+        (Some(Retention::default()), false, None),
+        (
+            Some(Retention { history_ms: 60_000, ..usual }),
+            true,
+            Some("retention_ms` is 0 on n1, but 60000 on n3"),
+        ),
+        (
+            Some(Retention { audit_days: 1, ..usual }),
+            true,
+            Some("retention_days` is 3650 on n1, but 1 on n3"),
+        ),
+    ] {
+        let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
+        cluster[0].retention = Some(usual);
+        (cluster[2].retention, cluster[2].voter) = (third, voter);
+        let Diagnosis { finding, text } = Diagnosis::of(&cluster);
+        assert_eq!(finding == Finding::Trouble, words.is_some(), "{text}");
+        assert!(text.contains(words.unwrap_or("all well")), "{text}");
+    }
+}
+
+#[test]
+fn member_without_tls_among_members_with_it_is_not_well() {
+    let far = now_ms() + 300 * 86_400_000;
+    let listeners = ["clients", "peers"].map(|listener| CertificateStatus {
+        listener: listener.to_owned(),
+        ends_ms: far,
+        authority_ends_ms: far,
+        ..CertificateStatus::default()
+    });
+    let mut cluster = nodes(&[Leader], &[Learner]);
+    cluster[0].certificates = listeners.to_vec();
+    for (kept, is_reported) in [(0..2, false), (1..2, true), (0..0, true)] {
+        cluster[1].certificates = listeners[kept].to_vec();
+        let Diagnosis { finding, text } = Diagnosis::of(&cluster);
+        assert_eq!(finding == Finding::Trouble, is_reported, "{text}");
+        assert_eq!(text.contains("n2 serves clients without TLS, but n1"), is_reported, "{text}");
+    }
+    cluster[1].state = Gone.into();
+    assert!(!Diagnosis::of(&cluster).text.contains("TLS"));
+}
+
+#[test]
+fn central_nodes_that_do_not_vote_are_named() {
+    let mut cluster = nodes(&[Leader], &[Learner, Learner, Learner]);
+    let roles = [NodeRole::Central, NodeRole::Central, NodeRole::Provincial, NodeRole::Central];
+    for (node, role) in cluster.iter_mut().zip(roles) {
+        node.member.as_mut().unwrap().set_role(role);
+    }
+    let Diagnosis { finding, text } = Diagnosis::of(&cluster);
+    assert!(finding == Finding::Well && text.contains("do not vote: n2 and n4."), "{text}");
+    assert_eq!(Diagnosis::of_problems(&cluster, now_ms()).text, "all well: 4 nodes");
 }

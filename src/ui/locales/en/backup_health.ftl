@@ -6,6 +6,9 @@ health-backup-absent = NO BACKUP: set [backup] on one node
 health-backup-unknown = No running node writes a backup
 health-backup-stopped = BACKUP STOPPED on { $nodes }
 health-certificate = { $node }: { $problem }
+health-plaintext = { $node } serves clients without TLS, but { $other } requires it: set `client_tls` on { $node }
+health-unpromoted = Central nodes that do not vote: { $nodes }. Run `dancu cluster promote` for each
+health-retention-differs = `{ $setting }` is { $value } on { $node }, but { $other_value } on { $other }: set the same value on all central nodes
 health-wrong-setting = { $node } has a setting that contradicts the cluster: see below
 health-next-problem = { $first }. { $next }
 

@@ -6,6 +6,9 @@ health-backup-absent = CHƯA CÓ SAO LƯU: hãy cấu hình [backup] trên một
 health-backup-unknown = Không nút nào đang chạy thực hiện sao lưu
 health-backup-stopped = SAO LƯU ĐÃ DỪNG trên { $nodes }
 health-certificate = { $node }: { $problem }
+health-plaintext = { $node } phục vụ máy khách mà không dùng TLS, còn { $other } thì bắt buộc: hãy đặt `client_tls` trên { $node }
+health-unpromoted = Các nút trung ương không bỏ phiếu: { $nodes }. Hãy chạy `dancu cluster promote` cho từng nút
+health-retention-differs = `{ $setting }` là { $value } trên { $node }, nhưng là { $other_value } trên { $other }: hãy đặt cùng một giá trị trên mọi nút trung ương
 health-wrong-setting = { $node } có một thiết lập mâu thuẫn với cụm: xem bên dưới
 health-next-problem = { $first }. { $next }
 
