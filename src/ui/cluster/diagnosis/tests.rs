@@ -294,7 +294,7 @@ fn certificate_that_is_about_to_expire_is_not_well() {
         (now + 300 * DAY, now + DAY, Finding::Trouble),
         (now + 300 * DAY, now - DAY, Finding::Trouble),
     ] {
-        let mut cluster = secured_nodes();
+        let mut cluster = nodes(&[Leader, Follower, Follower], &[]);
         let listener = "peers".to_owned();
         cluster[2].certificates =
             vec![CertificateStatus { listener, ends_ms, authority_ends_ms, ..CertificateStatus::default() }];
