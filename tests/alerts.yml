@@ -32,6 +32,7 @@ tests:
       - {series: 'dancu_replication_lag_entries{job="dancu",instance="a",node="1"}', values: '0x400'}
       - {series: 'dancu_replication_lag_entries{job="dancu",instance="a",node="2"}', values: '0x400'}
       - {series: 'dancu_revocation_list_expires_seconds{job="dancu",instance="a",listener="peers"}', values: '86400x400'}
+      - {series: 'dancu_certificate_files_unusable{job="dancu",instance="a",listener="peers"}', values: '0x400'}
       - {series: 'dancu_backup_gaps_total{job="dancu",instance="a"}', values: '0x400'}
       - {series: 'dancu_nodes_left_behind_total{job="dancu",instance="a"}', values: '0x400'}
       - {series: 'dancu_overloaded_total{job="dancu",instance="a"}', values: '0+1x400'}
@@ -59,6 +60,7 @@ tests:
       - {series: 'dancu_certificate_expires_seconds{job="dancu",instance="a",listener="peers"}', values: '86400x70 stale'}
       - {series: 'dancu_authority_expires_seconds{job="dancu",instance="a",listener="peers"}', values: '86400x70 stale'}
       - {series: 'dancu_revocation_list_expires_seconds{job="dancu",instance="a",listener="peers"}', values: '1x70 stale'}
+      - {series: 'dancu_certificate_files_unusable{job="dancu",instance="a",listener="peers"}', values: '1x70 stale'}
       - {series: 'dancu_process_cpu_seconds_total{job="dancu",instance="a"}', values: '0+1x54 0+1x3 0+1x3 0+1x7 stale'}
       - {series: 'dancu_decisions_differ_total{job="dancu",instance="a"}', values: '0x59 1x10 stale'}
       - {series: 'dancu_audit_closed{job="dancu",instance="a"}', values: '1x70 stale'}
@@ -88,6 +90,7 @@ tests:
           - {labels: '{alertname="DancuBackupDrillFailed"}', value: 1}
           - {labels: '{alertname="DancuBackupGap"}', value: 1}
           - {labels: '{alertname="DancuCertificateEnds"}', value: 1}
+          - {labels: '{alertname="DancuCertificateFilesUnusable"}', value: 1}
           - {labels: '{alertname="DancuCertificateNearlyEnded"}', value: 1}
           - {labels: '{alertname="DancuClocksDiffer"}', value: 1}
           - {labels: '{alertname="DancuDecisionsDiffer"}', value: 1}
