@@ -311,6 +311,23 @@ impl Replica {
         }
     }
 
+    /// Forwards a command to the leader. A leader of release 0.3.0 rejects the sender as an unknown field. It keeps no audit
+    /// records of writes, so it gets the command again without the sender.
+    async fn forward(
+        &self,
+        leader: &Member,
+        command: &Command,
+        deadline: Instant,
+    ) -> Result<Reply, ProposeError> {
+        let left = || deadline.saturating_duration_since(Instant::now());
+        match self.calls.forward(leader, command, left()).await {
+            Err(ProposeError::TooNew) if command.sender.is_some() => {
+                self.calls.forward(leader, &Command { sender: None, ..command.clone() }, left()).await
+            }
+            result => result,
+        }
+    }
+
     async fn attempt(&self, command: &Command, deadline: Instant) -> Result<Reply, ProposeError> {
         let Some(id) = leader::current(&self.raft) else { return Err(ProposeError::NotLeader(None)) };
         let done = async {
@@ -320,9 +337,8 @@ impl Replica {
             let member = leader::member(&self.raft, id).ok_or(ProposeError::NotLeader(None))?;
             self.metrics.forwards_total.inc();
             let _stage = trace::enter(Stage::Forwarding);
-            let left = deadline.saturating_duration_since(Instant::now());
             // The call's own timeout fires slightly after `deadline`, too late to tell the client what it means for the write.
-            let forwarded = self.calls.forward(&member, command, left);
+            let forwarded = self.forward(&member, command, deadline);
             let late = || ProposeError::Unknown("the leader did not answer in time".to_owned());
             tokio::time::timeout_at(deadline, forwarded).await.unwrap_or_else(|_| Err(late()))
         };
