@@ -8,11 +8,11 @@ use dancu_harness::people::{citizen, residence};
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 use tonic::Code;
 
-/// Sets the shortest allowed retention, which equals the longest request deadline.
+/// Sets a short retention. It cannot be below the longest request deadline, which must suffice to form the cluster.
 fn short_history(config: &mut NodeConfig) {
-    config.limits.default_deadline_ms = 2_000;
-    config.limits.max_deadline_ms = 2_000;
-    config.history.retention_ms = 2_000;
+    config.limits.default_deadline_ms = 6_000;
+    config.limits.max_deadline_ms = 6_000;
+    config.history.retention_ms = 6_000;
 }
 
 /// Moves a person and returns the revision of the move.
@@ -82,7 +82,7 @@ async fn cluster_history_is_compacted_equally_under_every_leader() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_history_survives_a_leader_with_a_shorter_retention() {
-    const LONGER_MS: u64 = 8_000;
+    const LONGER_MS: u64 = 15_000;
     let mut cluster = Cluster::start_with(3, 0, short_history).await;
     let leader = cluster.leader().await;
     for follower in [(leader + 1) % 3, (leader + 2) % 3] {
