@@ -1,6 +1,7 @@
 //! Periodically measures the size of a node's data directory and the free space on its disk. The results appear in the node's
 //! status, metrics and log messages.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::sync::Arc;
@@ -28,19 +29,22 @@ pub struct DiskUsage {
 
 impl DiskUsage {
     fn of(dir: &Path) -> io::Result<Self> {
-        Ok(Self { data: taken(dir)?, disk: disk_space(dir)? })
+        Ok(Self { data: taken(dir, &mut BTreeSet::new())?, disk: disk_space(dir)? })
     }
 }
 
 /// The disk usage of a directory and everything in it, in bytes. Files that are deleted meanwhile count as zero.
-fn taken(dir: &Path) -> io::Result<u64> {
+///
+/// A file with several hard links counts once, because a snapshot links the table files of the state. `seen` holds the device and
+/// inode numbers of the files that have been counted.
+fn taken(dir: &Path, seen: &mut BTreeSet<(u64, u64)>) -> io::Result<u64> {
     let mut bytes = 0;
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         match entry.metadata() {
-            Ok(found) if found.is_dir() => bytes += taken(&entry.path()).unwrap_or(0),
-            Ok(found) => bytes += found.blocks() * 512,
-            Err(_) => {}
+            Ok(found) if found.is_dir() => bytes += taken(&entry.path(), seen).unwrap_or(0),
+            Ok(found) if seen.insert((found.dev(), found.ino())) => bytes += found.blocks() * 512,
+            _ => {}
         }
     }
     Ok(bytes)
@@ -106,11 +110,22 @@ mod tests {
     fn disk_usage_includes_subfolders() {
         let dir = tempfile::tempdir().unwrap();
         fs::create_dir(dir.path().join("deep")).unwrap();
-        let before = taken(dir.path()).unwrap();
+        let before = DiskUsage::of(dir.path()).unwrap().data;
         fs::write(dir.path().join("deep/file"), vec![1; 100_000]).unwrap();
         let disk_usage = DiskUsage::of(dir.path()).unwrap();
         assert!(disk_usage.data >= before + 100_000, "{disk_usage:?}");
         assert!(disk_usage.disk.size >= disk_usage.disk.free && disk_usage.disk.size > 0, "{disk_usage:?}");
         assert!(DiskUsage::of(&dir.path().join("absent")).is_err());
+    }
+
+    #[test]
+    fn hard_links_count_once() {
+        let dir = tempfile::tempdir().unwrap();
+        let (file, snapshot) = (dir.path().join("file"), dir.path().join("snapshot"));
+        fs::create_dir(&snapshot).unwrap();
+        fs::write(&file, vec![1; 100_000]).unwrap();
+        fs::hard_link(&file, snapshot.join("file")).unwrap();
+        let data = DiskUsage::of(dir.path()).unwrap().data;
+        assert!((100_000..200_000).contains(&data), "{data}");
     }
 }
