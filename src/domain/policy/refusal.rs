@@ -492,10 +492,16 @@ impl Licence {
     }
 }
 
+/// Whether the outcome of a write can reveal a field that the agency may not read. `seen_revision` is that of the request. See also
+/// [`names_outsider`].
+pub fn is_guess(write: &Write, seen_revision: u64, licence: &Licence) -> bool {
+    !licence.may_know_why(write) || (seen_revision != 0 && licence.may_read_whole().is_err())
+}
+
 impl Attempt {
-    /// Whether the outcome of a write can reveal a field that the agency may not read. See also [`names_outsider`].
+    /// [`is_guess`] for a write of this request.
     pub fn is_guess(&self, write: &Write, licence: &Licence) -> bool {
-        !licence.may_know_why(write) || (self.seen_revision != 0 && licence.may_read_whole().is_err())
+        is_guess(write, self.seen_revision, licence)
     }
 
     /// Encodes a rejected or checked write as a claim, for [`super::budget::digest_of_write`].

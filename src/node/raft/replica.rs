@@ -280,13 +280,18 @@ impl Replica {
     /// [`Error::NoQuorum`] if the deadline passes; the message says whether the write may still take effect.
     /// [`Error::ClusterState`] while the cluster has a node of an earlier version that does not support such a write.
     pub async fn write(&self, command: Command, deadline: Instant) -> Result<Reply, Error> {
-        self.level_allows(&command, deadline).await?;
+        self.submit(&command, deadline).await
+    }
+
+    /// Like [`Replica::write`], for a caller that still needs the command afterwards.
+    pub(crate) async fn submit(&self, command: &Command, deadline: Instant) -> Result<Reply, Error> {
+        self.level_allows(command, deadline).await?;
         let (mut unknown, mut divergence) = (None, None);
         loop {
             if let Err(fault) = self.in_service().and_then(|()| self.is_responsive()) {
                 return Err(if unknown.is_some() { timeout_error(unknown) } else { fault });
             }
-            match self.attempt(&command, deadline).await {
+            match self.attempt(command, deadline).await {
                 Ok(reply) => return Ok(reply),
                 Err(ProposeError::Overloaded) if unknown.is_none() => {
                     return Err(Error::Overloaded { retry_after: RETRY_AFTER });

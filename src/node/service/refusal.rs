@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use dancu_domain::policy::budget::digest_of_write;
 use dancu_domain::policy::refusal::{
-    Attempt, Directory as _, Disclosed, disclose, disclose_check, named, names_outsider,
+    Attempt, Directory as _, Disclosed, disclose, disclose_check, is_guess, named, names_outsider,
 };
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{Atomicity, Rejection, RequestContext, WriteOutcome};
@@ -32,7 +32,7 @@ use super::status;
 use crate::raft::ReadMode;
 use crate::testing::defect::{self, Defect};
 
-/// A write request, kept until its outcome is known.
+/// A write request whose outcome must be redacted.
 pub(super) struct WriteRequest {
     context: RequestContext,
     attempt: Attempt,
@@ -41,32 +41,23 @@ pub(super) struct WriteRequest {
 }
 
 impl WriteRequest {
-    /// Extracts the writes of a command. Returns `None` if it has none.
-    pub fn of(command: &Command) -> Option<Self> {
-        let writes = command.writes().to_vec();
-        let context = command.context.clone().filter(|_| !writes.is_empty())?;
+    /// Extracts the writes of a command, if its reply needs to be redacted. That is not the case if the command has no writes, or if
+    /// every write changed something and the reply reveals nothing else. A check changes nothing.
+    pub fn to_redact(command: &Command, reply: &Reply) -> Option<Self> {
+        let is_check = matches!(command.op, Some(Op::CheckWrite(_)));
+        let is_change = |outcome: &WriteOutcome| match &outcome.outcome {
+            Some(Outcome::Written(written)) => !is_check && written.changed && written.unusual.is_empty(),
+            _ => false,
+        };
+        if command.writes().is_empty() || reply.outcomes().iter().all(is_change) {
+            return None;
+        }
+        let (context, writes) = (command.context.clone()?, command.writes().to_vec());
         let all_or_nothing =
             matches!(&command.op, Some(Op::WriteSet(set)) if set.atomicity() != Atomicity::Each);
         let (confirmed, seen_revision) = (context.confirmed().collect(), context.seen_revision);
-        let is_check = matches!(command.op, Some(Op::CheckWrite(_)));
         let attempt = Attempt { writes, all_or_nothing, confirmed, seen_revision, time_ms: now_ms() };
         Some(Self { context, attempt, is_check })
-    }
-
-    /// The number of writes.
-    pub fn writes(&self) -> u64 {
-        self.attempt.writes.len() as u64
-    }
-
-    /// True if every write in the reply changed something, and the reply reveals nothing else. A check changes nothing.
-    pub fn is_done(&self, reply: &Reply) -> bool {
-        let is_change = |outcome: &WriteOutcome| match &outcome.outcome {
-            Some(Outcome::Written(written)) => {
-                !self.is_check && written.changed && written.unusual.is_empty()
-            }
-            _ => false,
-        };
-        reply.outcomes().iter().all(is_change)
     }
 }
 
@@ -94,21 +85,22 @@ impl Call {
     ///
     /// # Errors
     /// `GUESS_BUDGET`.
-    pub(super) async fn check_guess_budget(&self, asked: &WriteRequest) -> Result<(), Status> {
-        let is_naming = asked.attempt.writes.iter().any(|write| !named(write).is_empty());
+    pub(super) async fn check_guess_budget(&self, command: &Command) -> Result<(), Status> {
+        let Some(context) = &command.context else { return Ok(()) };
+        let is_naming = command.writes().iter().any(|write| !named(write).is_empty());
         if !self.needs_licence() || !is_naming {
             return Ok(());
         }
         // If the node has no state or the agency is not authorized, the write itself reports that.
         let Ok(reading) = self.reading(ReadMode::AtLeast(1)).await else { return Ok(()) };
         let record = AccessRecordBuilder::default();
-        let Ok(view) = LicensedView::of(reading, record, Some(&asked.context), self.shared.uncounted.clone())
-        else {
+        let Ok(view) = LicensedView::of(reading, record, Some(context), self.shared.uncounted.clone()) else {
             return Ok(());
         };
         let mut guessed = Vec::new();
-        for write in &asked.attempt.writes {
-            if asked.attempt.is_guess(write, view.licence()) || names_outsider(&view, view.licence(), write)?
+        for write in command.writes() {
+            if is_guess(write, context.seen_revision, view.licence())
+                || names_outsider(&view, view.licence(), write)?
             {
                 guessed.extend(named(write));
             }

@@ -11,7 +11,9 @@ use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, Reply, reply};
 use dancu_runtime::tls::Principal;
 use dancu_runtime::trace::{self, Stage};
+use futures::FutureExt;
 use futures::future::BoxFuture;
+use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
@@ -30,47 +32,65 @@ impl Call {
     ///
     /// # Errors
     /// The reason why the command was rejected. See also [`Error`] and [`Call::charge_quota`].
-    pub(in crate::service) async fn write(
+    pub(in crate::service) fn write(
         &self,
         context: Option<RequestContext>,
         op: Op,
-    ) -> Result<(reply::Reply, u64), Status> {
-        let mut command = Command { context, op: Some(op), ..Command::default() };
+    ) -> impl Future<Output = Result<(reply::Reply, u64), Status>> {
+        // Boxed before the future exists, because each level of futures would otherwise hold its own copy of the command.
+        let mut command = Box::new(Command { context, op: Some(op), ..Command::default() });
         if !command.writes().is_empty() {
             command.sender = Some(self.connection.sender(self.method));
         }
-        let Reply { reply, revision } = with_message_ids(self.hide_uids(self.applied(command).await?));
-        match reply {
-            Some(reply::Reply::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
-            Some(reply) => Ok((reply, revision)),
-            None => Err(status::internal_bug("a command has no reply")),
-        }
+        self.applied(command).map(|applied| {
+            let Reply { reply, revision } = with_message_ids(self.hide_uids(applied?));
+            match reply {
+                Some(reply::Reply::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
+                Some(reply) => Ok((reply, revision)),
+                None => Err(status::internal_bug("a command has no reply")),
+            }
+        })
     }
 
-    async fn applied(&self, command: Command) -> Result<Reply, Status> {
-        let (audit, asked) = (WriteAudit::of(&command), WriteRequest::of(&command));
+    async fn applied(&self, mut command: Box<Command>) -> Result<Reply, Status> {
+        let audit = WriteAudit::of(&command);
         self.shared.record_gateway(self.method, &self.connection, &audit)?;
-        let command = match self.check_budgets(command, asked.as_ref()).await {
-            Ok(command) => command,
-            Err(why) => return self.audit_and_redact(audit, None, Err(why)).await,
+        let written = match self.check_budgets(&mut command).await {
+            Err(why) => Err(why),
+            Ok(()) if audit.has_no_history => {
+                // Spawned, so that the write is audited even if the caller disconnects.
+                let (shared, connection, method) =
+                    (self.shared.clone(), self.connection.clone(), self.method);
+                let deadline = self.deadline;
+                let writing = tokio::spawn(trace::inherit(async move {
+                    let written = until(deadline, shared.node.write(*command, deadline)).await;
+                    let written = written.and_then(|written| Ok(written?));
+                    shared.record_write(
+                        method,
+                        &connection,
+                        audit,
+                        AccessRecord::default(),
+                        written.as_ref(),
+                    )?;
+                    written
+                }));
+                return writing.await.unwrap_or_else(|_| Err(status::stopping()));
+            }
+            Ok(()) if self.method == IMPORT => self.write_with_backpressure(&command).await,
+            Ok(()) => self.within(self.writing(&command, self.deadline)).await,
         };
-        if audit.has_no_history {
-            // Spawned, so that the write is audited even if the caller disconnects.
-            let (shared, connection, method) = (self.shared.clone(), self.connection.clone(), self.method);
-            let deadline = self.deadline;
-            let writing = tokio::spawn(trace::inherit(async move {
-                let written = until(deadline, shared.node.write(command, deadline)).await;
-                let written = written.and_then(|written| Ok(written?));
-                shared.record_write(method, &connection, audit, AccessRecord::default(), written.as_ref())?;
+        let asked = written.as_ref().ok().and_then(|reply| WriteRequest::to_redact(&command, reply));
+        match (written, asked) {
+            (Ok(reply), Some(asked)) => {
+                let redacting = self.redact_and_audit(audit, asked, reply);
+                redacting.await.unwrap_or_else(|_| Err(status::stopping()))
+            }
+            (written, _) => {
+                let nobody = AccessRecord::default();
+                self.shared.record_write(self.method, &self.connection, audit, nobody, written.as_ref())?;
                 written
-            }));
-            return writing.await.unwrap_or_else(|_| Err(status::stopping()));
+            }
         }
-        let written = match self.method {
-            IMPORT => self.write_with_backpressure(command).await,
-            _ => self.within(self.writing(command, self.deadline)).await,
-        };
-        self.audit_and_redact(audit, asked, written).await
     }
 
     /// Removes the uids from a reply if the caller is an agency that identifies people only by tokens.
@@ -81,25 +101,16 @@ impl Call {
         if is_by_tokens { refusal::without_uids(reply) } else { reply }
     }
 
-    /// Audits the outcome of a write where required, including the people that a rejection refers to. Returns the outcome,
-    /// reduced to what the caller may learn.
-    async fn audit_and_redact(
+    /// Reduces a reply to what the caller may learn, and audits it along with the people that it refers to.
+    fn redact_and_audit(
         &self,
         audit: WriteAudit,
-        asked: Option<WriteRequest>,
-        written: Result<Reply, Status>,
-    ) -> Result<Reply, Status> {
-        let (reply, asked) = match (written, asked) {
-            (Ok(reply), Some(asked)) if !asked.is_done(&reply) => (reply, asked),
-            (written, _) => {
-                let nobody = AccessRecord::default();
-                self.shared.record_write(self.method, &self.connection, audit, nobody, written.as_ref())?;
-                return written;
-            }
-        };
+        asked: WriteRequest,
+        reply: Reply,
+    ) -> JoinHandle<Result<Reply, Status>> {
         // Spawned, because a caller can infer a rejection without waiting for the response.
         let call = self.detached();
-        let telling = tokio::spawn(trace::inherit(async move {
+        tokio::spawn(trace::inherit(async move {
             let seen = AccessRecordBuilder::default();
             let told = call.redacted_reply(asked, &reply, &seen).await;
             let seen = std::mem::take(&mut *seen.record());
@@ -109,8 +120,7 @@ impl Call {
             let outcome = if audit.is_check { told.as_ref() } else { Ok(told.as_ref().unwrap_or(&reply)) };
             call.shared.record_write(call.method, &call.connection, audit, seen, outcome)?;
             told
-        }));
-        telling.await.unwrap_or_else(|_| Err(status::stopping()))
+        }))
     }
 
     /// Proposes an internal command, which needs no authorization.
@@ -121,7 +131,7 @@ impl Call {
         &self,
         command: Command,
     ) -> Result<Option<reply::Reply>, Status> {
-        Ok(self.within(self.writing(command, self.deadline)).await?.reply)
+        Ok(self.within(self.writing(&command, self.deadline)).await?.reply)
     }
 
     /// As [`Call::write_internal`], with the default deadline instead of this call's.
@@ -141,20 +151,19 @@ impl Call {
     }
 
     /// Boxed, because a write's future is large and would enlarge the future of every lookup, although most lookups never write.
-    fn writing(&self, command: Command, deadline: Instant) -> BoxFuture<'_, Result<Reply, Error>> {
-        Box::pin(self.shared.node.write(command, deadline))
+    fn writing<'a>(&'a self, command: &'a Command, deadline: Instant) -> BoxFuture<'a, Result<Reply, Error>> {
+        Box::pin(async move { self.shared.node.replica()?.submit(command, deadline).await })
     }
 
     /// If the caller is an authenticated agency, checks its guess budget, charges its quota, and marks the command as requiring
     /// authorization.
-    async fn check_budgets(&self, command: Command, asked: Option<&WriteRequest>) -> Result<Command, Status> {
-        let Caller::Known(Principal::Agency(id)) = self.caller() else { return Ok(command) };
-        if let Some(asked) = asked {
-            Box::pin(self.check_guess_budget(asked)).await?;
-        }
+    async fn check_budgets(&self, command: &mut Command) -> Result<(), Status> {
+        let Caller::Known(Principal::Agency(id)) = self.caller() else { return Ok(()) };
+        Box::pin(self.check_guess_budget(command)).await?;
         let policies = self.shared.node.policies()?;
-        self.charge_quota(policies.agency(id), asked.map_or(1, WriteRequest::writes)).await?;
-        Ok(Command { licensed: true, ..command })
+        self.charge_quota(policies.agency(id), command.writes().len().max(1) as u64).await?;
+        command.licensed = true;
+        Ok(())
     }
 
     /// Copies the call for work that continues without the caller. The copy has the default deadline and no permits.
@@ -173,12 +182,12 @@ impl Call {
 
     /// Proposes an import chunk, and retries while the leader is overloaded. This applies backpressure instead of failing the
     /// stream. Each retry gets a new deadline, because the leader has not accepted any part of the write yet.
-    async fn write_with_backpressure(&self, command: Command) -> Result<Reply, Status> {
+    async fn write_with_backpressure(&self, command: &Command) -> Result<Reply, Status> {
         let limits = &self.shared.limits;
         let gives_up = Instant::now() + Duration::from_millis(limits.max_deadline_ms);
         loop {
             let deadline = Instant::now() + Duration::from_millis(limits.default_deadline_ms);
-            match until(deadline, self.writing(command.clone(), deadline)).await? {
+            match until(deadline, self.writing(command, deadline)).await? {
                 Err(Error::Overloaded { retry_after }) if Instant::now() + retry_after < gives_up => {
                     let _stage = trace::enter(Stage::Queue);
                     sleep(retry_after).await;

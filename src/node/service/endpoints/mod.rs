@@ -51,13 +51,14 @@ macro_rules! answer {
             .await?;
         pending.finish(position).map(tonic::Response::new)
     }};
-    (write, $shared:ident, $request:ident, $function:expr) => {
-        $shared
-            .answer($request, async |call: &crate::service::call::Call, mut request| {
-                crate::service::write::one(call, request.context.take(), request, $function).await
-            })
-            .await
-    };
+    (write, $shared:ident, $request:ident, $function:expr) => {{
+        let call = $shared.admit(&$request)?;
+        let writing = {
+            let mut request = $request.into_inner();
+            crate::service::write::one(&call, request.context.take(), request, $function)?
+        };
+        writing.await.map(tonic::Response::new)
+    }};
     (call, $shared:ident, $request:ident, $function:expr) => {
         $shared.answer($request, $function).await
     };

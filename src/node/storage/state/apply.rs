@@ -78,6 +78,7 @@ pub(super) fn apply(
     let tables = Tables::with_policies(generation, &before.policies);
     let requests = Requests::new(generation, Vec::new(), earliest_expiry);
     let mut builder = EntryBuilder::new(generation, Overlay::new(&tables), requests, before.clone());
+    builder.rows.reserve_changes(entries.iter().map(Message::encoded_len).sum::<usize>().min(CALL_BYTES));
     let (mut outcomes, mut points) = (Vec::with_capacity(entries.len()), Vec::new());
     let (mut differs, mut unproven, mut carries_rows) = (None, None, None);
     for entry in entries {

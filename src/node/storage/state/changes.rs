@@ -105,7 +105,6 @@ impl EntryBuilder<'_, '_> {
             self.differs = true;
             return Ok(false);
         }
-        self.rows.reserve_changes(&changes.rows);
         for row in &changes.rows {
             self.write_row(id, row)?;
         }

@@ -42,6 +42,9 @@ const RECORD_BYTES: usize = 1024;
 /// Enough for the rows of a typical write: two versions of a record, the reply and the audit record.
 const WRITE_BYTES: usize = 3 * RECORD_BYTES;
 
+/// A little less than the mean size of a row in a log entry.
+const MEAN_ROW_BYTES: usize = 128;
+
 /// The most writes for which room is reserved in advance.
 const MAX_RESERVED_WRITES: usize = 256;
 
@@ -90,15 +93,11 @@ impl Rows {
         self.bytes.reserve(writes.min(MAX_RESERVED_WRITES) * WRITE_BYTES);
     }
 
-    /// Like [`Rows::reserve_writes`], for the rows that an entry carries.
-    pub fn reserve_changes(&mut self, changes: &[RowChange]) {
-        let value_bytes = |row: &RowChange| match &row.change {
-            Some(Change::Value(value)) => value.len(),
-            Some(Change::Current(_)) => RECORD_BYTES,
-            None => 0,
-        };
-        self.bytes.reserve(changes.iter().map(|row| FRAME_BYTES + row.key.len() + value_bytes(row)).sum());
-        self.rows.reserve(changes.len());
+    /// Like [`Rows::reserve_writes`], for entries of this total size that carry rows. They omit the copies of replaced records, so
+    /// their rows take up to about twice as much.
+    pub fn reserve_changes(&mut self, entry_bytes: usize) {
+        self.bytes.reserve(2 * entry_bytes);
+        self.rows.reserve(entry_bytes / MEAN_ROW_BYTES);
     }
 
     /// Starts an entry. The following rows belong to it.
