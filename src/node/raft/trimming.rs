@@ -74,6 +74,9 @@ struct InitialLog {
 struct LogStatus {
     applied: Option<u64>,
     snapshot: Option<u64>,
+    /// The newest snapshot that openraft knows of. It learns of a snapshot after the store does, and until then ignores a request
+    /// to purge the entries in it.
+    raft_snapshot: Option<u64>,
     /// The bytes that were in the log when this node started, plus those appended since.
     logged: u64,
     /// This node's position among the members, and the number of members. Used to stagger snapshots.
@@ -141,7 +144,7 @@ impl Trimming {
 
     /// The last entry that could be purged if no node were lagging.
     fn purgeable(&self, now: &LogStatus) -> Option<u64> {
-        let snapshot = now.snapshot?;
+        let snapshot = now.snapshot.min(now.raft_snapshot)?;
         let by_entries = snapshot.checked_sub(self.limits.keep_entries);
         by_entries.max(self.samples.before(snapshot, self.limits.every_bytes / 2))
     }
@@ -267,6 +270,7 @@ fn log_status(replica: &Replica, initial_bytes: u64) -> LogStatus {
     LogStatus {
         applied: replica.state.last_applied().map(|id| id.index),
         snapshot: replica.state.snapshot().and_then(|snapshot| snapshot.index()),
+        raft_snapshot: replica.raft.metrics().borrow_watched().snapshot.map(|id| id.index),
         logged: initial_bytes + replica.metrics.log_bytes_total.get(),
         turn: (mine.unwrap_or(0) as u64, members.len().max(1) as u64),
     }
@@ -291,12 +295,17 @@ fn followers(replica: &Replica, newest: Option<u64>) -> Vec<Follower> {
 
 #[cfg(test)]
 mod tests {
+    use dancu_runtime::config::Role;
+    use dancu_runtime::metrics::Metrics;
+    use tokio::time::Instant;
+
     use super::*;
+    use crate::raft::Node;
 
     const MB: u64 = 1 << 20;
 
     fn trimming(every_entries: u64, every_bytes: u64, keep_entries: u64) -> Trimming {
-        let start = LogStatus { applied: None, snapshot: None, logged: 0, turn: (0, 1) };
+        let start = LogStatus { applied: None, snapshot: None, raft_snapshot: None, logged: 0, turn: (0, 1) };
         Trimming::new(
             Limits { every_entries, every_bytes, keep_entries, catch_up_bytes: 0 },
             &start,
@@ -305,7 +314,7 @@ mod tests {
     }
 
     fn now(applied: u64, snapshot: Option<u64>, logged: u64) -> LogStatus {
-        LogStatus { applied: Some(applied), snapshot, logged, turn: (0, 1) }
+        LogStatus { applied: Some(applied), snapshot, raft_snapshot: snapshot, logged, turn: (0, 1) }
     }
 
     /// The entries, up to 1000, after which a node makes its snapshots.
@@ -394,6 +403,25 @@ mod tests {
         let mut trimming = logged(10, 160);
         let sent = Follower { snapshot_bytes: 1, ..behind(49) };
         assert_eq!(trimming.purge(&end, &[sent], 500), Some((91, vec![7])));
+    }
+
+    /// A purge is requested only once, so one that openraft ignores would leave the log in place until the next snapshot.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn purge_waits_until_raft_knows_the_snapshot() {
+        let (folder, timeout) = (tempfile::tempdir().unwrap(), Duration::from_mins(1));
+        let config = NodeConfig::loopback("node1", Role::Central, folder.path());
+        let node = Node::start(config, Arc::new(Metrics::new())).await.unwrap();
+        node.init(vec![node.member().peer_address], Instant::now() + timeout).await.unwrap();
+        let replica = node.replica().unwrap();
+        replica.raft.wait(Some(timeout)).applied_index_at_least(Some(1), "an entry").await.unwrap();
+        let mut trimming = trimming(1 << 40, MB, 0);
+        let mut purge = || trimming.purge(&log_status(replica, 0), &[], 0).map(|(upto, _)| upto);
+
+        assert!(replica.state.freeze().unwrap().finish().unwrap().index().is_some());
+        assert_eq!(purge(), None);
+        let index = node.trigger_snapshot(Instant::now() + timeout).await.unwrap();
+        assert_eq!(purge(), Some(index));
+        node.stop().await;
     }
 
     #[test]
