@@ -42,7 +42,8 @@ pub struct Args {
 /// Runs the command. If the node already has its certificates, only adds it.
 ///
 /// # Errors
-/// If the code, name or address is not the one that `join` printed, the name is taken, or the node does not respond.
+/// If the code, name or address is not the one that `join` printed, the name is taken, the CAs are another cluster's, or the node
+/// does not respond.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let Args { connect, name, address, code, folder } = args;
     let (address, limit) = (bare(&address).to_owned(), connect.timeout());
@@ -53,6 +54,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         Ok(signed) => {
             let request = approved(&code, &signed, &name, &address)?;
             check_name_is_free(&connect, &name).await?;
+            check_cas_belong_to_cluster(&connect, &folder)?;
             let grant = code.sign(&issue(&folder, &request)?);
             let sent = fetch::send(&address, PATH, Some(grant), limit).await;
             sent.map_err(|error| {
@@ -90,6 +92,16 @@ async fn check_name_is_free(connect: &Connect, name: &str) -> Result<(), Failure
         return Err(Failure::Negative(localize(m::EnrollNameTaken { name })));
     }
     Ok(())
+}
+
+/// The node stores the first certificates that it gets, and could never join with those of another cluster. The operator's
+/// certificate has just reached the cluster, so the CAs that it trusts identify the cluster.
+fn check_cas_belong_to_cluster(connect: &Connect, folder: &Path) -> Result<(), Failure> {
+    let (authority, own) = (Authority::open(folder, TrustDomain::Clients)?, connect.options()?.certificates);
+    match own.operator.or(own.agency).or(own.auditor) {
+        Some(tls) if authority.is_trusted_by(&tls)? => Ok(()),
+        _ => Err(Failure::Input(localize(m::EnrollOtherCa { directory: folder.display().to_string() }))),
+    }
 }
 
 fn issue(folder: &Path, request: &Request) -> Result<Grant, Failure> {

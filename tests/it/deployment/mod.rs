@@ -146,6 +146,11 @@ async fn deployment_of_a_province_takes_one_command_on_each_side() {
     drop(namesake);
 
     let (_province, printed) = join("province-9");
+    let other = directory.path().join("other-cluster").display().to_string();
+    assert_eq!(run(["certs", "init", "--folder", &other]).0, 0);
+    let (code, _, error) =
+        run(printed.split_whitespace().skip(1).chain(["-e", &endpoint, "--folder", &other]));
+    assert!(code == 2 && error.contains("no certificate was issued"), "{error}");
     for _ in 0..2 {
         let (code, output, error) = enroll(&printed);
         assert!(code == 0 && output.contains("province-9 is a member, as node 2"), "{output}{error}");

@@ -47,6 +47,7 @@ enroll-wrong-code = the code is not the one that `dancu cluster join` printed. E
 enroll-other-node = the node there is { $name }, with the address { $address }. Check that it is the right machine, and use that name and address
 enroll-name-taken = the cluster already has a node called { $name }, so no certificate was issued. If that node is lost, first run `dancu cluster remove`
 enroll-no-cluster = there is no cluster yet, so no certificate was issued. First run `dancu cluster init`
+enroll-other-ca = the CAs in { $directory } are not the ones that your certificate trusts, so no certificate was issued. Use --folder to specify the CAs of this cluster
 enroll-unreachable = neither `dancu cluster join` nor a node of this cluster responds at { $address }: { $error }
 enroll-not-stored = { $address } did not confirm that it has stored its certificates: { $error }. Run this command again
 enroll-not-started = { $name } has its certificates, but has not started. Check its log, and then run this command again

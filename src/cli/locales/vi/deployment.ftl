@@ -47,6 +47,7 @@ enroll-wrong-code = mã này không phải là mã mà `dancu cluster join` đã
 enroll-other-node = nút ở đó là { $name }, có địa chỉ { $address }. Hãy kiểm tra xem có đúng máy không, rồi dùng tên và địa chỉ này
 enroll-name-taken = cụm đã có nút tên là { $name } nên chưa cấp chứng thư nào. Nếu nút đó đã mất, hãy chạy `dancu cluster remove` trước
 enroll-no-cluster = chưa có cụm nên chưa cấp chứng thư nào. Hãy chạy `dancu cluster init` trước
+enroll-other-ca = các CA trong { $directory } không phải là CA mà chứng thư của bạn tin cậy nên chưa cấp chứng thư nào. Hãy dùng --folder để chỉ ra các CA của cụm này
 enroll-unreachable = tại { $address } không có `dancu cluster join` hay nút nào của cụm này trả lời: { $error }
 enroll-not-stored = { $address } chưa xác nhận đã lưu chứng thư: { $error }. Hãy chạy lại lệnh này
 enroll-not-started = { $name } đã có chứng thư nhưng chưa khởi động. Hãy xem nhật ký của nút, rồi chạy lại lệnh này

@@ -50,7 +50,7 @@ use x509_parser::public_key::PublicKey;
 
 use super::files::{self, AUTHORITY, CERTIFICATE, KEY};
 use super::principal::hosts;
-use super::{Principal, TrustDomain};
+use super::{Principal, Tls, TrustDomain};
 pub use list::{Listed, list};
 pub use replace::Step;
 pub use request::KeyRequest;
@@ -182,6 +182,18 @@ impl Authority {
     /// The CA's expiry, in seconds since 1970-01-01T00:00:00Z. No certificate that it issues is valid beyond that.
     pub fn ends(&self) -> u64 {
         self.signer.ends
+    }
+
+    /// True if this CA is among those that `party` trusts.
+    ///
+    /// # Errors
+    /// When the party's CA bundle cannot be read.
+    pub fn is_trusted_by(&self, party: &Tls) -> Result<bool> {
+        let path = files::locate(&party.folder, AUTHORITY);
+        let trusted =
+            files::certificates(&files::read(&path).map_err(at(&path))?).map_err(unusable(&path))?;
+        Ok(files::certificates(self.signer.pem.as_bytes())
+            .is_ok_and(|own| own.iter().all(|it| trusted.contains(it))))
     }
 
     /// Issues a certificate with a new key to a subject, valid for this number of days, and returns the subject's directory.
