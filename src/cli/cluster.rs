@@ -17,17 +17,18 @@ use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use dancu_ui::cluster::BackupHealth;
 use dancu_ui::cluster::diagnosis::{Diagnosis, Finding, against_removal};
 use dancu_ui::cluster::status::{described, nodes_json};
+use dancu_ui::cluster::{BackupHealth, backup, id};
 
 use self::members::{at, explain_wrong_address, read_status, resolve_node_id};
+use crate::m;
 use dancu_proto::cluster::{Member, NodeStatus, StatusResponse};
 use dancu_ui::Failure;
 use dancu_ui::cluster::upgrade::Upgrade;
 use dancu_ui::connect::Connect;
 use dancu_ui::json::whole;
-use dancu_ui::language::{Language, within};
+use dancu_ui::language::{Language, localize, within};
 use dancu_ui::output::{Output, asked};
 
 /// The subcommands.
@@ -239,10 +240,17 @@ async fn add(connect: &Connect, peer: String, output: &Output) -> Result<ExitCod
 
 async fn remove(connect: &Connect, node: &str, force: bool, output: &Output) -> Result<ExitCode, Failure> {
     let node_id = resolve_node_id(connect, node).await?;
+    let status = match read_status(connect, false).await {
+        Err(_) if force => StatusResponse::default(),
+        status => status?,
+    };
     if !force {
-        confirm(&read_status(connect, false).await?, node_id)?;
+        confirm(&status, node_id)?;
     }
     connect.client()?.remove_node(node_id).await?;
+    if backup::writers(&status.nodes).any(|node| id(node) == node_id) {
+        dancu_ui::errln!("{}", localize(m::RemoveEndsBackup { node: node_id.to_string() }));
+    }
     let text = || format!("node {node_id} is no longer a member; stop it and delete its data folder");
     output.result(|| json!({ "removed": node_id }), text)
 }

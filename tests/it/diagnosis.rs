@@ -77,7 +77,7 @@ async fn sighup_during_startup_is_handled_once_the_node_serves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stopped_and_absent_backups_are_in_the_first_line_of_the_status() {
+async fn stopped_backup_is_in_the_first_line_of_the_status_and_its_removal_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (folder.path().join("backup"), folder.path().join("backup.key"));
     fs::create_dir(&to).unwrap();
@@ -94,7 +94,12 @@ async fn stopped_and_absent_backups_are_in_the_first_line_of_the_status() {
     let (code, out, err) = run(["cluster", "status", "--check", "-e", &endpoint]);
     assert!(code == 1 && out.lines().next().unwrap().contains("BACKUP STOPPED on province-1"), "{out}{err}");
     assert_eq!(json(&mut dancu(["--json", "cluster", "status", "-e", &endpoint]), 0)["backup"], "stopped");
+    let (code, _, err) = run(["cluster", "remove", "province-1", "-e", &endpoint]);
+    assert!(code == 0 && err.contains("node 2 wrote a backup, which now ends"), "{err}");
+}
 
+#[tokio::test(flavor = "multi_thread")]
+async fn absent_backup_is_in_the_first_line_of_the_status() {
     let without = Cluster::start(1, 0).await;
     let endpoint = without.fleet.nodes[0].client_address();
     for (flags, expected) in [(&["--check"][..], 0), (&["--check", "--require-backup"], 1)] {

@@ -51,10 +51,15 @@ impl BackupHealth {
     }
 }
 
+/// The nodes that should write a backup, whether or not they are running.
+pub fn writers(nodes: &[NodeStatus]) -> impl Iterator<Item = &NodeStatus> {
+    let is_remembered = |node_id: u64| nodes.iter().any(|node| node.backup_node_ids.contains(&node_id));
+    nodes.iter().filter(move |node| node.backup.is_some() || is_remembered(id(node)))
+}
+
 /// The nodes that should write a backup, and are down.
 pub fn stopped(nodes: &[NodeStatus]) -> impl Iterator<Item = &NodeStatus> {
-    let is_remembered = |node_id: u64| nodes.iter().any(|node| node.backup_node_ids.contains(&node_id));
-    nodes.iter().filter(move |node| is_down(node) && (node.backup.is_some() || is_remembered(id(node))))
+    writers(nodes).filter(|node| is_down(node))
 }
 
 /// The running nodes that report a problem with their backup.

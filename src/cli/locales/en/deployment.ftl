@@ -52,3 +52,4 @@ enroll-unreachable = neither `dancu cluster join` nor a node of this cluster res
 enroll-not-stored = { $address } did not confirm that it has stored its certificates: { $error }. Run this command again
 enroll-not-started = { $name } has its certificates, but has not started. Check its log, and then run this command again
 node-check-not-audited = `audit.enabled` is false, so the reads that this node serves will be missing from the audit trail
+remove-ends-backup = node { $node } wrote a backup, which now ends. Set [backup] on another node

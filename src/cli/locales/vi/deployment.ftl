@@ -52,3 +52,4 @@ enroll-unreachable = tại { $address } không có `dancu cluster join` hay nút
 enroll-not-stored = { $address } chưa xác nhận đã lưu chứng thư: { $error }. Hãy chạy lại lệnh này
 enroll-not-started = { $name } đã có chứng thư nhưng chưa khởi động. Hãy xem nhật ký của nút, rồi chạy lại lệnh này
 node-check-not-audited = `audit.enabled` đang tắt, nên các lượt đọc mà nút này phục vụ sẽ không có trong nhật ký truy cập
+remove-ends-backup = nút { $node } từng ghi bản sao lưu, và việc sao lưu đó nay đã dừng. Hãy đặt [backup] ở một nút khác
