@@ -7,12 +7,12 @@ use dancu::cli::lab::bootstrap;
 use dancu::config::BackupConfig;
 use dancu::proto::registry::{AccessHistoryRequest, ReadPersonRequest};
 use dancu_harness::people::citizen;
-use dancu_harness::{Cluster, TIMEOUT, api, command, eventually};
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually};
 use jiff::Timestamp;
 use serde_json::Value;
 use tokio::task::JoinSet;
 
-use crate::cluster_backup::{burn, restore};
+use crate::cluster_backup::{backed_up, burn, newest, restore};
 
 /// The provincial node that writes the backup.
 const WRITER: usize = 3;
@@ -124,6 +124,26 @@ async fn serve_and_burn(cluster: &mut Cluster, uid: u64, [to, key, scratch]: [&s
     cluster.node(WRITER).wipe().unwrap();
     drop(load);
     (readers.join_all().await.into_iter().flatten().collect(), burnt_ms)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_backup_restores_a_write_together_with_its_audit_record() {
+    let folder = tempfile::tempdir().unwrap();
+    let paths = ["backup", "backup.key"].map(|name| folder.path().join(name));
+    let [to, key] = paths.each_ref().map(|path| path.to_str().unwrap());
+    std::fs::create_dir(to).unwrap();
+    let mut cluster = backed_up(3, to, key).await;
+    let address = cluster.node(0).client_address();
+    let created = api::registry(&address).create_person(api::create("add", citizen(1))).await.unwrap();
+    let written = created.into_inner().written.unwrap();
+    let is_backed_up = async || newest(to).filter(|revision| *revision >= written.record_revision);
+    eventually("the write to be in the backup", TIMEOUT, is_backed_up).await;
+
+    burn(&mut cluster);
+    restore(&mut cluster, to, key).await;
+    let uid = written.person_uid.to_string();
+    let (code, out, error) = command::run(["audit", "history", "-e", &address, "--uid", &uid]);
+    assert!(code == 0 && out.contains(AGENCY), "{out}{error}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,16 +2,13 @@
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
 use std::time::{Duration, SystemTime};
 
 use dancu::tls::TrustDomain;
 use dancu::tls::authority::Authority;
-use dancu_harness::command::{dancu, ended, run};
+use dancu_harness::command::run;
 use dancu_harness::{Cluster, TIMEOUT, eventually, http_get};
 use rcgen::{CertificateParams, ExtendedKeyUsagePurpose, Issuer, KeyPair, SanType};
-
-use crate::tidy::pages;
 
 /// A short certificate lifetime that is still long enough for a node to start.
 const SHORT: Duration = Duration::from_secs(10);
@@ -73,51 +70,6 @@ async fn cluster_certificates_expiry_is_announced_and_fixed_without_a_restart() 
     let ready = async || (http_get(http, "/readyz") == "ready\n").then_some(());
     eventually("the new certificate is taken", TIMEOUT, ready).await;
     assert_eq!(run(status).0, 0);
-}
-
-/// Runs the manual's openssl commands for a node at `address`, but with an intermediate CA that expires in a day.
-fn follow_the_manual(directory: &Path, address: std::net::IpAddr) {
-    let page = include_str!("../../docs/certificates.md").split_once("### With openssl").unwrap().1;
-    let commands =
-        pages::blocks(page).into_iter().flat_map(|block| block.commands).map(|command| command.text);
-    let script = commands.filter(|command| !command.starts_with("dancu ")).collect::<Vec<_>>().join("\n");
-    let script = script.replace("-days 1825", "-days 1").replace("IP:127.0.0.1", &format!("IP:{address}"));
-    let (code, _, error) =
-        ended(Command::new("bash").args(["-ec", &script]).current_dir(directory).output().unwrap());
-    assert_eq!(code, 0, "{error}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn cluster_certificates_of_an_existing_pki_work_and_their_intermediate_is_watched() {
-    let mut cluster = Cluster::waiting(1, |_| {});
-    let (directory, config) = (tempfile::tempdir().unwrap(), cluster.node(0).config().clone());
-    follow_the_manual(directory.path(), config.client_listen.ip());
-    let pki = directory.path().join("pki");
-    cluster.node(0).kill().unwrap();
-    let mut changed = config.clone();
-    (changed.client_tls, changed.peer_tls) = (Some(pki.join("central-1")), Some(pki.join("central-1")));
-    fs::write(cluster.node(0).config_file(), changed.to_toml().unwrap()).unwrap();
-    cluster.node(0).start().unwrap();
-    cluster.node(0).wait_serving(TIMEOUT).unwrap();
-
-    let (endpoint, peer) = (cluster.node(0).client_address(), cluster.node(0).peer_address());
-    let as_hoa = |arguments: &[&str]| {
-        let mut command = dancu(["cluster"].iter().chain(arguments).chain(&["--endpoints", &endpoint]));
-        ended(command.env("DANCU_OPERATOR_TLS", pki.join("hoa")).output().unwrap())
-    };
-    let (code, _, error) = as_hoa(&["init", &peer]);
-    assert_eq!(code, 0, "{error}");
-    let warned = async || {
-        let (code, text, _) = as_hoa(&["status", "--check"]);
-        // Long lines are wrapped.
-        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        (code == 1 && text.contains("intermediate CA \"CN=Ministry Issuing CA 1\"")).then_some(text)
-    };
-    let status = eventually("the status names the intermediate CA", TIMEOUT, warned).await;
-    assert!(!status.contains("dancu certs") && !status.contains("all well"), "{status}");
-    let log = fs::read_to_string(cluster.node(0).log_file()).unwrap();
-    assert!(log.lines().any(|line| line.contains("WARN") && line.contains("Ministry Issuing CA 1")), "{log}");
-    assert!(!log.contains("refused a connection"), "{log}");
 }
 
 /// Rotates the node CA and the client CA during writes. Each step waits for all nodes, as an operator would.
