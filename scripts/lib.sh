@@ -8,7 +8,7 @@ script=$(realpath "$0")
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # The build directory, for scripts that start the binary. By default a clone builds into its own ./target.
-target_dir=${CARGO_TARGET_DIR:-$PWD/target}
+target_dir=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}")
 # Shared by clones: the Python environment, and under .ci/run the compiled crates.
 # shellcheck disable=SC2034
 cache_dir=${XDG_CACHE_HOME:-$HOME/.cache}/dancu
@@ -33,9 +33,11 @@ die() {
     exit 1
 }
 
-# From here on cargo compiles and links the bundled RocksDB, even if scripts/setup chose the prebuilt one. Setting RUSTFLAGS
-# overrides the rpath in .cargo/prebuilt-rocksdb.toml.
-use_bundled_rocksdb() { export ROCKSDB_COMPILE=1 RUSTFLAGS=${RUSTFLAGS:-}; }
+# Runs cargo with the bundled RocksDB, even if scripts/setup chose the prebuilt one. Cargo
+# looks for its configuration above the working directory, so it is started outside this tree. Paths must be absolute.
+bundled_cargo() {
+    CARGO_TARGET_DIR=$target_dir env --chdir / cargo --config "$PWD/.cargo/compilers.toml" "$1" --manifest-path "$PWD/Cargo.toml" "${@:2}"
+}
 
 # Unpacks a git revision into the empty directory $2. It must be outside this tree, or cargo would merge the two configurations.
 # The files get the current time as their mtime, so that cargo does not mistake them for those of an earlier build.
