@@ -11,13 +11,13 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use dancu_node::backup::{
+use dancu_runtime::config::NodeConfig;
+use dancu_runtime::machine::now_ms;
+use dancu_store::backup::{
     Archive, BackupError, Complaint, DrillResult, Expected, Place, PrivateKey, Progress, Range, Source,
     TrailReport,
 };
-use dancu_node::storage::error::StorageError;
-use dancu_runtime::config::NodeConfig;
-use dancu_runtime::machine::now_ms;
+use dancu_store::storage::error::StorageError;
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::failure::file_failure;
@@ -251,7 +251,7 @@ async fn status(place: &Place, stale_after_ms: u64, output: &Output) -> Result<E
 }
 
 fn status_json(status: &ArchiveStatus) -> Value {
-    let point = |point: dancu_node::backup::Point| json!({ "index": point.index, "revision": point.revision, "at": time::utc(point.at_ms) });
+    let point = |point: dancu_store::backup::Point| json!({ "index": point.index, "revision": point.revision, "at": time::utc(point.at_ms) });
     let ranges =
         status.ranges.iter().map(|range| json!({ "from": point(range.from), "to": point(range.to) }));
     json!({
@@ -350,7 +350,7 @@ async fn drill(
         tempfile::tempdir_in(scratch).map_err(|error| file_failure("make a folder in", scratch, &error))?;
     let bar = restore_bar();
     let show = |progress| show_progress(&bar, progress);
-    let drilled = dancu_node::backup::drill(source, folder.path(), &expected, show).await;
+    let drilled = dancu_store::backup::drill(source, folder.path(), &expected, show).await;
     bar.finish_and_clear();
     let result = drilled.map_err(failure)?;
     let text = || {

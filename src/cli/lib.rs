@@ -256,7 +256,7 @@ fn run(cli: Cli, version: &str) -> Result<ExitCode, Failure> {
     // Use one thread per CPU. Neither more threads nor a dedicated Raft thread increases throughput.
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     if available_parallelism().is_ok_and(|processors| processors.get() == 1) {
-        // Use at least two threads, because one may block on the audit log's disk: see `dancu_node::audit::log`.
+        // Use at least two threads, because one may block on the audit log's disk: see `dancu_store::audit::log`.
         runtime.worker_threads(2);
     }
     // A call that waits for the disk may occupy a thread (see `dancu_runtime::reads`). Admission control must be what limits such

@@ -18,8 +18,8 @@ use dancu_ui::{Failure, standing, time, words};
 use serde_json::{Value, json};
 
 use super::fetch;
-pub use dancu_node::receipt::KEYS_PATH;
-use dancu_node::receipt::{
+pub use dancu_store::receipt::KEYS_PATH;
+use dancu_store::receipt::{
     Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, KeySet, OTHER_DATE, Opened, attested, check,
     disclosed_values,
 };
@@ -152,7 +152,7 @@ fn checked_text(checked: &Checked) -> String {
         let shown = opened.iter().find(|opened| opened.verdict == Some(place));
         shown.map(|opened| claim_text(&opened.value)).unwrap_or_default()
     };
-    let row = |(place, it): (usize, &dancu_node::receipt::Disclosed)| {
+    let row = |(place, it): (usize, &dancu_store::receipt::Disclosed)| {
         let words = [&it.attribute, &it.verdict, &it.strength].map(|word| language::word(word));
         words.into_iter().chain([precision_text(&it.precision).to_owned(), of(place)]).collect()
     };

@@ -7,11 +7,11 @@ mod plan;
 use std::process::ExitCode;
 
 use dancu_node::raft::recovery::{self, JoinError, Recovered, Survivor};
-use dancu_node::storage::data_dir::Identity;
-use dancu_node::storage::error::StorageError;
 use dancu_proto::cluster::{EndedCluster, LostChange, Member, ReadRecoveryResponse};
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::machine;
+use dancu_store::storage::data_dir::Identity;
+use dancu_store::storage::error::StorageError;
 use dancu_ui::connect::Connect;
 use dancu_ui::language::tr;
 use dancu_ui::output::{Output, asked, grouped, table};

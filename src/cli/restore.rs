@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use dancu_node::backup::{Place, Point, Source, Target, Withdrawn};
 use dancu_node::raft::restoration;
+use dancu_store::backup::{Place, Point, Source, Target, Withdrawn};
 use dancu_ui::language::tr;
 use dancu_ui::output::{Output, grouped, shell_word, table};
 use dancu_ui::{Failure, time};
@@ -253,7 +253,7 @@ mod tests {
 
     #[test]
     fn undone_deaths_are_listed_up_to_a_limit_and_all_lost_changes_are_counted() {
-        let lifted_restrictions = [(dancu_node::backup::Restriction::Death, (1..=150).collect())].into();
+        let lifted_restrictions = [(dancu_store::backup::Restriction::Death, (1..=150).collect())].into();
         let text =
             withdrawn_text(&Withdrawn { lifted_restrictions, lost_revisions: 900, ..Withdrawn::default() });
         assert!(text.starts_with("RECORDED SINCE, and undone now (death): uid 1, uid 2, "), "{text}");

@@ -4,8 +4,8 @@ use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use dancu_node::storage::sealing::{Keyring, Masters};
 use dancu_runtime::config::NodeConfig;
+use dancu_store::storage::sealing::{Keyring, Masters};
 
 /// Whether a flipped bit would count as corruption, which requires several writes in the newest log file. The last write may not
 /// have been acknowledged, so the node is right to start without it. A node that has just restarted has no writes in the file.

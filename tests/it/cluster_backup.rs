@@ -270,7 +270,7 @@ async fn cluster_backup_reports_a_missing_disk_before_its_first_attempt() {
     assert!(check["warnings"].to_string().contains("there is no such folder"), "{check}");
 }
 
-/// The fixture is described in src/node/backup/tests/restoring.rs.
+/// The fixture is described in src/store/backup/tests/restoring.rs.
 #[test]
 fn backup_of_an_earlier_version_is_restored_and_its_losses_are_reported() {
     let (folder, data) = unpacked("backup_format_1");

@@ -11,13 +11,13 @@
 //!   `feed_sends_a_snapshot_and_each_change_and_continues_from_its_cursor`.
 //! - Two consumers read the same feed, and each misses some of its changes. See the test of the previous item.
 //! - The oldest retained changes are skipped. See `scan_starts_no_earlier_than_the_history`
-//!   (`src/node/storage/state/tests/feed.rs`).
+//!   (`src/store/storage/state/tests/feed.rs`).
 //! - A consumer whose cursor is too old can never resume. See
 //!   `snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor`.
 //! - The cluster is recovered after quorum loss, and a consumer that resumes from its old cursor misses changes. See
 //!   `cluster_lineage_after_a_lost_majority` (`tests/it/cluster_lineage.rs`).
 //! - One event causes several changes with the same position, and some are skipped. See `scans_return_every_change_once_in_order`
-//!   (`src/node/storage/state/tests/feed.rs`).
+//!   (`src/store/storage/state/tests/feed.rs`).
 //! - An interrupted snapshot starts again from the beginning. See `interrupted_snapshot_continues_unless_the_feed_was_narrowed`.
 //! - Changes are lost when the leader or the consumer is killed in the middle of a message. See
 //!   `cluster_feed_copy_stays_correct_whatever_is_killed`.

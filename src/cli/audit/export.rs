@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use crate::audit::line;
-use dancu_node::audit::record;
 use dancu_proto::registry::export_accesses_response::Part;
+use dancu_store::audit::record;
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
 use dancu_ui::output::is_read;

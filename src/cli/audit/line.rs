@@ -14,12 +14,12 @@
 //! version must therefore change whenever the same bytes are rendered differently. A field that was added to the records later is
 //! rendered only if it is set, so the records of earlier releases keep their lines.
 
-use dancu_node::audit::merkle;
 use dancu_proto::registry::{
     AccessRecord, AccessedPerson, Checkpoint, ExportStart, LegalBasis, MatchStrength, ProtectionKind,
     RequestContext,
 };
 use dancu_sha256::{hex, unhex};
+use dancu_store::audit::merkle;
 use dancu_ui::audit::reason;
 use serde_json::{Value, json};
 

@@ -17,17 +17,17 @@ use std::process::ExitCode;
 
 use crate::audit::line;
 use crate::m;
-use dancu_node::audit::checkpoint::{is_signed, root};
-use dancu_node::audit::merkle::{self, Hash};
-use dancu_node::audit::note::{self, Head, VerifierKey, signed};
-use dancu_node::audit::record;
-use dancu_node::audit::verify::{Bad, Check, Report, folder, folder_with, is_encrypted};
-use dancu_node::storage::error::StorageError;
-use dancu_node::storage::sealing::{Keyring, MasterKey, Masters};
 use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::{AccessRecord, Checkpoint, ProveInclusionResponse};
 use dancu_runtime::config::NodeConfig;
 use dancu_sha256::{hex, unhex};
+use dancu_store::audit::checkpoint::{is_signed, root};
+use dancu_store::audit::merkle::{self, Hash};
+use dancu_store::audit::note::{self, Head, VerifierKey, signed};
+use dancu_store::audit::record;
+use dancu_store::audit::verify::{Bad, Check, Report, folder, folder_with, is_encrypted};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::sealing::{Keyring, MasterKey, Masters};
 use dancu_ui::audit::words::Names;
 use dancu_ui::connect::Connect;
 use dancu_ui::failure::file_failure;
@@ -492,14 +492,14 @@ fn verify_line(check: &mut Check, covered: &mut u64, text: &str) -> Result<(), B
 
 #[cfg(test)]
 mod tests {
-    use dancu_node::audit::checkpoint::Key;
-    use dancu_node::audit::log::disk::Disk;
-    use dancu_node::audit::log::{Owner, frame};
-    use dancu_node::audit::merkle::{self, Frontier};
-    use dancu_node::audit::record;
-    use dancu_node::storage::codec;
-    use dancu_node::storage::files::write_atomically;
     use dancu_proto::registry::{AccessRecord, AccessedPerson, ExportStart};
+    use dancu_store::audit::checkpoint::Key;
+    use dancu_store::audit::log::disk::Disk;
+    use dancu_store::audit::log::{Owner, frame};
+    use dancu_store::audit::merkle::{self, Frontier};
+    use dancu_store::audit::record;
+    use dancu_store::storage::codec;
+    use dancu_store::storage::files::write_atomically;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! Describes the audit trail of a backup, for `dancu backup status`, `dancu backup drill` and `dancu restore`.
 
-use dancu_node::backup::TrailReport;
 use dancu_proto::registry::AuditGap;
+use dancu_store::backup::TrailReport;
 use dancu_ui::audit::lost;
 use dancu_ui::json::whole;
 use dancu_ui::language::{localize, tr};

@@ -8,9 +8,9 @@ use std::io::ErrorKind;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
-use dancu_node::storage::error::StorageError;
-use dancu_node::storage::files;
 use dancu_sha256::hex;
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::files;
 use dancu_ui::Failure;
 use dancu_ui::failure::{file_failure, read_text};
 use dancu_ui::language::localize;

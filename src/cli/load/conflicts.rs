@@ -7,9 +7,9 @@
 
 use dancu_domain::command::{Alias, aliases_of};
 use dancu_lists::import::{Held, Origin, Reject, Source, Tally, Unnumbered, compared, is_known};
-use dancu_node::storage::error::StorageError;
-use dancu_node::storage::state::load::{Building, Decided, Done, Loader};
 use dancu_proto::registry::{Person, Rejection};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::state::load::{Building, Decided, Done, Loader};
 use dancu_ui::Failure;
 
 use super::{LoadedFile, failure};

@@ -26,13 +26,13 @@ use std::sync::Arc;
 
 use dancu_lists::import::{Job, Reader, Reject, Source, Tally};
 use dancu_node::raft::recovery::{self, Recovered};
-use dancu_node::storage::data_dir::{DataDir, UNFINISHED};
-use dancu_node::storage::error::StorageError;
-use dancu_node::storage::sealing::{Keyring, Masters};
-use dancu_node::storage::state::StateOptions;
-use dancu_node::storage::state::load::Loader;
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::machine::{self, now_ms};
+use dancu_store::storage::data_dir::{DataDir, UNFINISHED};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::sealing::{Keyring, Masters};
+use dancu_store::storage::state::StateOptions;
+use dancu_store::storage::state::load::Loader;
 use dancu_ui::Failure;
 use dancu_ui::connect::DEFAULT_AGENCY;
 use dancu_ui::json::joined;

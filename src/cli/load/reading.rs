@@ -8,7 +8,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread;
 
 use dancu_lists::import::{Reader, Reject, Row, Source, Tally};
-use dancu_node::storage::state::load::{Done, Loader, Note};
+use dancu_store::storage::state::load::{Done, Loader, Note};
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
 use parking_lot::Mutex;

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use dancu_node::storage::data_dir::{DataDir, UNFINISHED};
-use dancu_node::storage::state::load::listing;
+use dancu_store::storage::data_dir::{DataDir, UNFINISHED};
+use dancu_store::storage::state::load::listing;
 use dancu_testkit::workbooks::workbook_of;
 use rand::SeedableRng as _;
 use rand_chacha::ChaCha8Rng;

@@ -6,9 +6,6 @@ use std::path::Path;
 
 use dancu_domain::level::HIGHEST;
 use dancu_lists::import::{Job, Reject, is_known};
-use dancu_node::storage::state::StateStore;
-use dancu_node::storage::state::load::{Listing, listing};
-use dancu_node::testing::failpoint::{Failpoint, ends_before};
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{Atomicity, CreatePerson, Rejection, RequestContext, Write, WriteOutcome};
@@ -16,6 +13,9 @@ use dancu_proto::store::command::Op;
 use dancu_proto::store::entry::Payload;
 use dancu_proto::store::reply::Reply as Answer;
 use dancu_proto::store::{Batch, Command, Entry, LogId, WriteSet};
+use dancu_store::storage::state::StateStore;
+use dancu_store::storage::state::load::{Listing, listing};
+use dancu_store::testing::failpoint::{Failpoint, ends_before};
 use prost::Message as _;
 use rand::{RngExt as _, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -222,7 +222,7 @@ async fn load_with_a_master_key_encrypts_its_parts_even_those_of_an_earlier_run(
     let (file, key_file) = (folder.path().join("people.ndjson"), folder.path().join("master.key"));
     let people = conflicting_people(&mut ChaCha8Rng::seed_from_u64(3), 60);
     std::fs::write(&file, people.iter().map(|person| format!("{person}\n")).collect::<String>()).unwrap();
-    dancu_node::storage::files::write_atomically(&key_file, "17".repeat(32).as_bytes()).unwrap();
+    dancu_store::storage::files::write_atomically(&key_file, "17".repeat(32).as_bytes()).unwrap();
     let load = |key_file: Option<&PathBuf>| {
         let (mut config, rejects) = (config(folder.path()), Some(folder.path().join("rejects")));
         config.encryption.key_file = key_file.cloned();

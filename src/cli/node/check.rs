@@ -7,10 +7,10 @@ use std::process::ExitCode;
 use std::sync::mpsc;
 
 use clap::{Args as _, Command};
-use dancu_node::backup::{Place, PublicKey, SharedDisk};
 use dancu_node::raft::Node;
-use dancu_node::storage::data_dir::{Identity, UNFINISHED};
 use dancu_runtime::config::{Environment, NodeConfig};
+use dancu_store::backup::{Place, PublicKey, SharedDisk};
+use dancu_store::storage::data_dir::{Identity, UNFINISHED};
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::language::{localize, tr};
@@ -163,10 +163,10 @@ pub async fn probe(config: &NodeConfig, output: &Output) -> Result<ExitCode, Fai
 mod tests {
     use std::fs;
 
-    use dancu_node::storage::data_dir::DataDir;
     use dancu_runtime::config::Role;
     use dancu_runtime::tls::authority::Authority;
     use dancu_runtime::tls::{Principal, TrustDomain};
+    use dancu_store::storage::data_dir::DataDir;
 
     use super::*;
 
@@ -240,9 +240,9 @@ mod tests {
     fn backup_on_the_disk_of_the_node_causes_a_warning() {
         let directory = tempfile::tempdir().unwrap();
         let mut config = NodeConfig::loopback("a", Role::Central, &directory.path().join("data"));
-        let private = dancu_node::backup::PrivateKey::generate().unwrap();
+        let private = dancu_store::backup::PrivateKey::generate().unwrap();
         config.backup.key =
-            Some(dancu_node::backup::PrivateKey::parse(&private).unwrap().public().to_string());
+            Some(dancu_store::backup::PrivateKey::parse(&private).unwrap().public().to_string());
         for (name, warning) in [("data/backups", "inside `data_dir`"), ("backups", "disk is mounted")] {
             let to = directory.path().join(name);
             fs::create_dir_all(&to).unwrap();

@@ -5,8 +5,8 @@
 use std::path::{Path, PathBuf};
 
 use dancu_node::raft::recovery::{Found, Place};
-use dancu_node::storage::data_dir::Identity;
 use dancu_runtime::config::{NodeConfig, Role};
+use dancu_store::storage::data_dir::Identity;
 use dancu_ui::Failure;
 use dancu_ui::failure::read_text;
 use dancu_ui::language::localize;

@@ -27,7 +27,7 @@ use crate::raft::peer::client::adopt;
 use crate::raft::read::ReadMode;
 use crate::raft::replica::Replica;
 use crate::raft::types::TypeConfig;
-use crate::testing::defect::{self, Defect};
+use dancu_store::testing::defect::{self, Defect};
 
 /// The agency id under which the cluster's own commands are stored in the request table.
 const CLUSTER_AGENCY: &str = "dancu.cluster";

@@ -23,7 +23,7 @@ pub struct ConfirmedRounds {
     pending: VecDeque<(u64, Moment)>,
     /// The value of [`AppliedMark::unproven`] when the pending rounds compared this node's state with the voters'.
     ///
-    /// [`AppliedMark::unproven`]: crate::storage::state::AppliedMark::unproven
+    /// [`AppliedMark::unproven`]: dancu_store::storage::state::AppliedMark::unproven
     unproven: Option<u64>,
     fresh_at: Option<Moment>,
 }

@@ -41,8 +41,8 @@ use tokio::time::Instant;
 use super::fault::Fault;
 use super::leader;
 use super::types::Raft;
-use crate::storage::state::{StateHash, StateStore};
-use crate::testing::defect::{self, Defect};
+use dancu_store::storage::state::{StateHash, StateStore};
+use dancu_store::testing::defect::{self, Defect};
 
 /// The result of a comparison with another node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -339,7 +339,7 @@ mod tests {
 
     use super::*;
     use crate::raft::state_machine::StateMachine;
-    use crate::storage::state::StateOptions;
+    use dancu_store::storage::state::StateOptions;
 
     const HASH: StateHash = StateHash { chain: [7; 32], counters: 1 };
 

@@ -29,14 +29,14 @@ use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::backup::{
+use crate::raft::replica::{Replica, upgrade_after};
+use dancu_store::backup::{
     Archive, Archiver, BackupError, Confirmed, Owner, Place, PublicKey, SharedDisk, try_place,
 };
-use crate::raft::replica::{Replica, upgrade_after};
-use crate::storage::data_dir::Identity;
-use crate::storage::error::StorageError;
-use crate::storage::files::write_atomically;
-use crate::storage::state::Snapshot;
+use dancu_store::storage::data_dir::Identity;
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::files::write_atomically;
+use dancu_store::storage::state::Snapshot;
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -385,7 +385,7 @@ mod tests {
     use dancu_runtime::config::Role;
 
     use super::*;
-    use crate::backup::PrivateKey;
+    use dancu_store::backup::PrivateKey;
 
     #[test]
     fn audit_trail_is_kept_as_long_as_either_setting_requires() {

@@ -23,10 +23,10 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 
-use crate::audit::{self, Audit, gaps};
 use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::replica::Replica;
+use dancu_store::audit::{self, Audit, gaps};
 
 /// Timeout for one peer call.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -31,15 +31,15 @@ use dancu_runtime::metrics::NodeLabels;
 use tokio::time::Instant;
 use tonic::Status;
 
-use crate::audit::log::frame;
-use crate::audit::{self, Audit, AuditError};
 use crate::raft::error::Error;
 use crate::raft::node::Node;
 use crate::raft::replica::{Replica, upgrade_after};
 use crate::raft::{audit_copies, leader, write_log};
-use crate::receipt::Keyring;
-use crate::storage::encryption::Rewrite;
-use crate::storage::error::StorageError;
+use dancu_store::audit::log::frame;
+use dancu_store::audit::{self, Audit, AuditError};
+use dancu_store::receipt::Keyring;
+use dancu_store::storage::encryption::Rewrite;
+use dancu_store::storage::error::StorageError;
 
 /// Timeout for the cluster to accept a checkpoint. After a timeout, the node tries again with the next checkpoint.
 const TIMEOUT: Duration = Duration::from_secs(5);

@@ -31,8 +31,8 @@ use crate::raft::context::Context;
 use crate::raft::leader;
 use crate::raft::leadership::Confirmations;
 use crate::raft::read_index::{PIPELINE_AFTER, RETRY_DELAY, ROUND_TIMEOUT};
-use crate::storage::state::{AppliedMark, StateStore};
-use crate::testing::defect::{self, Defect};
+use dancu_store::storage::state::{AppliedMark, StateStore};
+use dancu_store::testing::defect::{self, Defect};
 
 /// Maximum number of rounds in flight. At one round per [`PIPELINE_AFTER`], this is enough for a round trip of 300 ms.
 const MAX_PIPELINED: usize = 32;

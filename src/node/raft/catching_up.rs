@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::storage::state::Snapshot;
+use dancu_store::storage::state::Snapshot;
 
 /// How long a node retains the entries that a leader asked it to retain, counted from the leader's last request. A new leader
 /// hears from the lagging nodes within this time.

@@ -9,8 +9,8 @@ use dancu_runtime::machine::now_ms;
 use dancu_runtime::tls::{Expiry, Part, Tls, TrustDomain, date};
 
 use crate::raft::node::{Node, StartError};
-use crate::storage::error::StorageError;
-use crate::storage::sealing::{Keyring, Masters};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::sealing::{Keyring, Masters};
 
 impl StartError {
     /// True if the node cannot start until a person corrects its certificates or keys, so that restarting it is pointless.

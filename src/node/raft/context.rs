@@ -14,8 +14,8 @@ use crate::raft::peer::client::PeerCalls;
 use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::stall::Stalls;
 use crate::raft::types::Raft;
-use crate::storage::log::LogStore;
-use crate::storage::state::StateStore;
+use dancu_store::storage::log::LogStore;
+use dancu_store::storage::state::StateStore;
 
 /// The components that are created before the Raft instance, because Raft uses them too. Cheap to clone.
 #[derive(Clone)]

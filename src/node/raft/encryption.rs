@@ -19,8 +19,8 @@ use tokio::time::Instant;
 
 use crate::raft::audit_sync;
 use crate::raft::replica::{Replica, upgrade_after};
-use crate::storage::encryption::{self, Rewrite, Survey};
-use crate::storage::error::StorageError;
+use dancu_store::storage::encryption::{self, Rewrite, Survey};
+use dancu_store::storage::error::StorageError;
 
 /// The pause when there is nothing to do, or the stores are waiting.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -7,8 +7,8 @@ use dancu_messages::{Message, api};
 use dancu_proto::store::reply;
 use tokio::task::JoinError;
 
-use crate::audit::AuditError;
-use crate::storage::error::StorageError;
+use dancu_store::audit::AuditError;
+use dancu_store::storage::error::StorageError;
 
 /// Errors returned by this module. Each message says what happened, what it means for the request, and what to do.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -79,7 +79,7 @@ mod tests {
     #[test]
     fn full_disk_is_reported_with_the_text_of_the_store() {
         let full = io::Error::from(io::ErrorKind::StorageFull);
-        let full = crate::storage::error::StorageError::io("write", Path::new("/data/raft"))(full);
+        let full = dancu_store::storage::error::StorageError::io("write", Path::new("/data/raft"))(full);
         let text = full.to_string();
         let source = openraft::errors::ErrorSource::from_error(&io::Error::from(full));
         assert_eq!(reason(&Fatal::StorageError(StorageError::write_logs(source))), text);

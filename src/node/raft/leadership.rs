@@ -47,7 +47,7 @@ use super::agreement::StateCheck;
 use super::context::Context;
 use super::leader;
 use super::read_index::{PIPELINE_AFTER, RETRY_DELAY, ROUND_TIMEOUT};
-use crate::testing::defect::{self, Defect};
+use dancu_store::testing::defect::{self, Defect};
 
 /// The highest commit index that this node, as the leader, has sent to another node. No other node applies entries beyond it
 /// under this leader. Cheap to clone.

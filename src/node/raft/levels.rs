@@ -27,7 +27,7 @@ use parking_lot::Mutex;
 use crate::raft::error::{Error, ProposeError};
 use crate::raft::leader;
 use crate::raft::replica::{Replica, upgrade_after};
-use crate::storage::hold::Hold;
+use dancu_store::storage::hold::Hold;
 
 /// A member that has not responded for this long may have been rolled back to its previous release.
 const SILENT: Duration = Duration::from_secs(10);

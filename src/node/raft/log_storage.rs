@@ -11,7 +11,7 @@ use prost::Message;
 
 use crate::raft::convert;
 use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
-use crate::storage::log::{LogEntry, LogStore};
+use dancu_store::storage::log::{LogEntry, LogStore};
 
 /// Maximum size of a replication request in bytes. openraft has no such limit, and a heartbeat must not be queued behind more
 /// data than this. A request always carries at least one entry, however large.
@@ -158,7 +158,7 @@ mod tests {
     use dancu_proto::store::{self, Blank};
 
     use super::*;
-    use crate::storage::log::LogOptions;
+    use dancu_store::storage::log::LogOptions;
 
     #[tokio::test]
     async fn entries_after_a_purged_one_are_not_replicated() {

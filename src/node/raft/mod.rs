@@ -128,6 +128,8 @@ mod replica;
 pub mod restoration;
 mod retention;
 mod scrub;
+#[cfg(test)]
+mod seeded_runtime;
 mod stall;
 mod state_machine;
 mod status;
@@ -141,7 +143,7 @@ mod voter_change;
 pub(crate) mod write_log;
 
 /// The types reachable from a [`Reading`]. Services read the state only through this module, which decides when a read is safe.
-pub use crate::storage::state::{
+pub use dancu_store::storage::state::{
     AppliedMark, AsOf, AsOfError, ChangeScan, FirstRevision, NameCursor, ReadError, Resolved, ScanLimit,
     StateView,
 };

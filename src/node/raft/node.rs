@@ -28,19 +28,19 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::server::TcpIncoming;
 
-use crate::audit::Audit;
 use crate::raft::disk_space::DiskMonitor;
 use crate::raft::error::Error;
 use crate::raft::peer::server;
 use crate::raft::read::{ReadMode, Reading};
 use crate::raft::replica::Replica;
 use crate::raft::{audit_copies, audit_sync, leader, restoration};
-use crate::receipt::{KeySet, Keyring};
-use crate::storage::data_dir::{DataDir, Identity};
-use crate::storage::error::StorageError;
-use crate::storage::lineage;
-use crate::storage::sealing::Masters;
-use crate::storage::state::{AppliedMark, Digest};
+use dancu_store::audit::Audit;
+use dancu_store::receipt::{KeySet, Keyring};
+use dancu_store::storage::data_dir::{DataDir, Identity};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::lineage;
+use dancu_store::storage::sealing::Masters;
+use dancu_store::storage::state::{AppliedMark, Digest};
 
 /// The interval at which a snapshot is requested again until it exists.
 const SNAPSHOT_RETRY: Duration = Duration::from_millis(500);

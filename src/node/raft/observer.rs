@@ -6,8 +6,8 @@ use std::time::Duration;
 use dancu_runtime::activity::Activity;
 use dancu_runtime::metrics::Metrics;
 
-use crate::storage::log::LogObserver;
-use crate::storage::state::StateObserver;
+use dancu_store::storage::log::LogObserver;
+use dancu_store::storage::state::StateObserver;
 
 /// The observer for the stores of one node.
 pub struct Observer(pub Arc<Metrics>);

@@ -36,8 +36,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::storage::error::StorageError;
-use crate::storage::incarnations::Incarnations;
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::incarnations::Incarnations;
 
 /// The incarnations in the metadata of a call; 0 where unknown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -82,8 +82,8 @@ use super::leader;
 use super::leadership::Confirmations;
 use super::read_index::{PIPELINE_AFTER, ROUND_TIMEOUT};
 use super::types::Raft;
-use crate::storage::log::LogStore;
-use crate::testing::defect::{self, Defect};
+use dancu_store::storage::log::LogStore;
+use dancu_store::testing::defect::{self, Defect};
 
 /// Index of the last entry in this node's log, whether or not it is on disk or committed.
 ///

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use crate::raft::error::Error;
 use crate::raft::fault::Fault;
 use crate::raft::replica::Replica;
-use crate::storage::state::{AsOf, StateStore};
+use dancu_store::storage::state::{AsOf, StateStore};
 
 /// How long a bounded-stale read waits for a ReadIndex round when the local state is too old. The wait is short, so that a
 /// partitioned node fails fast.

@@ -24,8 +24,8 @@ use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::replica::Replica;
-use crate::receipt::Keyring;
-use crate::storage::data_dir::Identity;
+use dancu_store::receipt::Keyring;
+use dancu_store::storage::data_dir::Identity;
 
 /// Timeout for the cluster to accept a key. After a timeout, the node retries.
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -175,8 +175,8 @@ mod tests {
     use dancu_runtime::metrics::Metrics;
 
     use super::*;
-    use crate::storage::files::write_atomically;
-    use crate::storage::sealing::MasterKey;
+    use dancu_store::storage::files::write_atomically;
+    use dancu_store::storage::sealing::MasterKey;
 
     /// Starts a node, as soon as the tasks of the previous one have released the data directory.
     async fn start(config: &NodeConfig) -> Arc<Node> {

@@ -40,11 +40,11 @@ use dancu_proto::store::entry::Payload;
 use dancu_proto::store::{Applied, Entry, Fork, Lineage, LogId, Membership, Vote};
 use dancu_runtime::config::NodeConfig;
 
-use crate::storage::data_dir::{DataDir, Identity};
-use crate::storage::error::StorageError;
-use crate::storage::log::{LogEntry, LogView};
-use crate::storage::sealing::{Keyring, Masters};
-use crate::storage::{lineage, state};
+use dancu_store::storage::data_dir::{DataDir, Identity};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::log::{LogEntry, LogView};
+use dancu_store::storage::sealing::{Keyring, Masters};
+use dancu_store::storage::{lineage, state};
 
 /// Bytes of entries read at once.
 const CHUNK_BYTES: usize = 2 << 20;

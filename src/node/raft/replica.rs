@@ -16,7 +16,6 @@ use openraft::{Config, SnapshotPolicy};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::audit::Audit;
 use crate::raft::agreement::Agreement;
 use crate::raft::archiving::{self, Archiving};
 use crate::raft::barrier::Barrier;
@@ -48,11 +47,12 @@ use crate::raft::{
     age, audit_sync, encryption, identify, leader, receipts, retention, scrub, status, stores, trimming,
     voter_change,
 };
-use crate::receipt::Keyring;
-use crate::storage::data_dir::Identity;
-use crate::storage::error::StorageError;
-use crate::storage::incarnations::Incarnations;
-use crate::storage::lineage;
+use dancu_store::audit::Audit;
+use dancu_store::receipt::Keyring;
+use dancu_store::storage::data_dir::Identity;
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::incarnations::Incarnations;
+use dancu_store::storage::lineage;
 
 /// The interval at which an idle node runs a ReadIndex round, which keeps the staleness bound of its reads low.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(500);

@@ -25,19 +25,19 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::metrics::Metrics;
 use serde::{Deserialize, Serialize};
 
-use crate::audit::Owner;
-use crate::audit::archive::Archive as Copies;
-use crate::backup::trail::{ClusterLogs, LaterWrites};
-use crate::backup::{
-    self, BackupError, Point, Progress, Restored, Since, Source, Target, TrailReport, Withdrawn,
-};
 use crate::raft::recovery::{self, HighWater, Recovered};
 use crate::raft::stores::StoreOpener;
-use crate::storage::data_dir::{DataDir, Identity, give_to_owner};
-use crate::storage::error::StorageError;
-use crate::storage::files::{self, write_atomically};
-use crate::storage::lineage;
-use crate::storage::state::StateStore;
+use dancu_store::audit::Owner;
+use dancu_store::audit::archive::Archive as Copies;
+use dancu_store::backup::trail::{ClusterLogs, LaterWrites};
+use dancu_store::backup::{
+    self, BackupError, Point, Progress, Restored, Since, Source, Target, TrailReport, Withdrawn,
+};
+use dancu_store::storage::data_dir::{DataDir, Identity, give_to_owner};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::files::{self, write_atomically};
+use dancu_store::storage::lineage;
+use dancu_store::storage::state::StateStore;
 
 /// The file that marks a data directory with an unfinished restore.
 const MARKER: &str = "restoring";

@@ -20,10 +20,10 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::raft::replica::{Replica, upgrade_after};
 use crate::raft::timers;
-use crate::storage::error::StorageError;
-use crate::storage::log::LogStore;
-use crate::storage::state::StateStore;
-use crate::storage::verify::{self, TableCheck};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::log::LogStore;
+use dancu_store::storage::state::StateStore;
+use dancu_store::storage::verify::{self, TableCheck};
 
 /// The time from the start of a node to its first pass.
 const FIRST: Duration = Duration::from_secs(5);
@@ -151,7 +151,7 @@ mod tests {
     use std::future::ready;
 
     use super::*;
-    use crate::storage::sealing::tests::sealed;
+    use dancu_store::testing::keyrings::sealed;
 
     #[tokio::test]
     async fn missing_file_is_damage_only_if_it_is_still_live() {

@@ -17,8 +17,8 @@ use tokio::time::sleep;
 use crate::raft::agreement::Agreement;
 use crate::raft::convert;
 use crate::raft::types::{LogId, RaftSnapshot, SnapshotMeta, StoredMembership, TypeConfig};
-use crate::storage::error::StorageError;
-use crate::storage::state::{Frozen, Outcome, Snapshot, StateStore};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::state::{Frozen, Outcome, Snapshot, StateStore};
 
 /// Maximum number of entries in one write of the state store.
 const MAX_ENTRIES_PER_WRITE: usize = 256;
@@ -193,7 +193,7 @@ mod tests {
 
     use super::*;
     use crate::raft::fault::Fault;
-    use crate::storage::state::StateOptions;
+    use dancu_store::storage::state::StateOptions;
 
     fn id(term: u64, index: u64) -> store::LogId {
         store::LogId { term, leader_id: 1, index }

@@ -18,8 +18,8 @@ use crate::raft::state_machine::{SnapshotBuilder, StateMachine};
 use crate::raft::types::{
     Entry, LogId as RaftLogId, RaftSnapshot, SnapshotMeta, StoredMembership, TypeConfig,
 };
-use crate::storage::log::{LogOptions, LogStore};
-use crate::storage::state::{Snapshot, StateOptions, StateStore};
+use dancu_store::storage::log::{LogOptions, LogStore};
+use dancu_store::storage::state::{Snapshot, StateOptions, StateStore};
 
 /// The state machine under test. The suite skips indexes, which the store rejects, so this wrapper fills the gaps with blank
 /// entries.

@@ -10,14 +10,14 @@ use dancu_runtime::machine::{self, now_ms};
 use dancu_runtime::metrics::Metrics;
 use rustix::process::{Resource, getrlimit};
 
-use crate::audit::{Audit, Owner};
 use crate::raft::observer::Observer;
-use crate::storage::data_dir::Identity;
-use crate::storage::encryption;
-use crate::storage::error::StorageError;
-use crate::storage::log::{LogOptions, LogStore};
-use crate::storage::sealing::{Keyring, Masters};
-use crate::storage::state::{StateOptions, StateStore};
+use dancu_store::audit::{Audit, Owner};
+use dancu_store::storage::data_dir::Identity;
+use dancu_store::storage::encryption;
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::log::{LogOptions, LogStore};
+use dancu_store::storage::sealing::{Keyring, Masters};
+use dancu_store::storage::state::{StateOptions, StateStore};
 
 /// Maximum number of files that the state keeps open: a terabyte of data at 64 MiB per file.
 const MAX_OPEN_FILES: i32 = 16_384;

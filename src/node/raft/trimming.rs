@@ -24,7 +24,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 
 use crate::raft::leader;
 use crate::raft::replica::{Replica, upgrade_after};
-use crate::storage::state::Snapshot;
+use dancu_store::storage::state::Snapshot;
 
 /// The interval of checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

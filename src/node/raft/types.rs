@@ -6,13 +6,13 @@ use bytes::Bytes;
 use dancu_proto::cluster::Member;
 
 use crate::raft::state_machine::StateMachine;
-use crate::storage::state::Outcome;
+use dancu_store::storage::state::Outcome;
 
 /// The runtime for openraft's tasks and random numbers; a simulation seeds it.
 #[cfg(not(test))]
 type Runtime = openraft_rt_tokio::TokioRuntime;
 #[cfg(test)]
-type Runtime = crate::testing::simulated::Runtime;
+type Runtime = crate::raft::seeded_runtime::Runtime;
 
 /// The payload of a log entry. It is kept as bytes, so that the proposer encodes it once and the log, the network and the state
 /// machine share the buffer.
@@ -80,4 +80,4 @@ pub type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;
 /// The position and membership of a snapshot.
 pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
 /// A snapshot: its metadata and a handle to its files.
-pub type RaftSnapshot = openraft::alias::SnapshotOf<TypeConfig, crate::storage::state::Snapshot>;
+pub type RaftSnapshot = openraft::alias::SnapshotOf<TypeConfig, dancu_store::storage::state::Snapshot>;

@@ -15,13 +15,13 @@ use dancu_proto::{WRITE_LOG, WRITE_LOG_NAME};
 use dancu_runtime::machine::{self, now_ms};
 use tokio::time::Instant;
 
-use crate::audit::writes::start_after_retention;
-use crate::audit::{self, Audit};
 use crate::raft::audit_sync::commit;
 use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::replica::Replica;
-use crate::storage::state::WriteRecords;
+use dancu_store::audit::writes::start_after_retention;
+use dancu_store::audit::{self, Audit};
+use dancu_store::storage::state::WriteRecords;
 
 /// The bytes of records that are copied in one step.
 const COPY_BYTES: usize = 1 << 20;

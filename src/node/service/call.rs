@@ -28,9 +28,9 @@ use tonic::{Request, Response, Status, Streaming};
 use super::caller::Caller;
 use super::dispatch::{BATCHES, ConnectionContext, FOLLOW, IMPORT, OTHER, RequestInfo, VERIFY_STREAM};
 use super::{Shared, deadline, dispatch, status};
-use crate::audit::Audit;
 use crate::raft::{Error, Fault, ReadMode, Reading, StateView};
-use crate::receipt::Signer;
+use dancu_store::audit::Audit;
+use dancu_store::receipt::Signer;
 
 /// The retry delay for a request rejected as overload. By then some of the requests in flight will have finished.
 const RETRY_AFTER: Duration = Duration::from_millis(100);

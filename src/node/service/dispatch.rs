@@ -35,7 +35,7 @@ use super::caller::{self, Caller, RequiredRole};
 use super::connections::{TrackedBody, UnreadResponses};
 use super::output_commit::OutputCommit;
 use super::{connect, gateway, status};
-use crate::receipt::{KEYS_PATH, KeySet};
+use dancu_store::receipt::{KEYS_PATH, KeySet};
 
 /// The method name used for calls to methods that are not part of the API.
 pub(super) const OTHER: &str = "other";

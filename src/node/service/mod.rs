@@ -103,7 +103,7 @@ use tonic::Status;
 use tonic::transport::server::{Connected as _, TcpIncoming};
 
 use crate::raft::Node;
-use crate::receipt::KeySet;
+use dancu_store::receipt::KeySet;
 
 /// How long open connections may take to finish after shutdown begins.
 const DRAIN: Duration = Duration::from_secs(5);

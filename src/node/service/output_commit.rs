@@ -22,8 +22,8 @@ use dancu_runtime::trace::{self, Trace};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::audit::Recorded;
-use crate::audit::log::Log;
+use dancu_store::audit::Recorded;
+use dancu_store::audit::log::Log;
 
 /// The maximum number of traces that a connection holds between two writes to its socket. Further calls are reported without
 /// their wait for the audit log.

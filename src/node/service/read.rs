@@ -38,7 +38,7 @@ use super::access_record::AccessRecordBuilder;
 use super::status;
 use super::uncounted::Uncounted;
 use crate::raft::{AsOf, Fault, NameCursor, ReadError, ReadMode, Reading, Resolved, ScanLimit, StateView};
-use crate::testing::defect::{self, Defect};
+use dancu_store::testing::defect::{self, Defect};
 
 /// A consistent view of local state at the requested position. It adds every person that it finds to the audit record, and it is
 /// the only way for a method to read a person.

@@ -30,7 +30,7 @@ use super::call::Call;
 use super::read::LicensedView;
 use super::status;
 use crate::raft::ReadMode;
-use crate::testing::defect::{self, Defect};
+use dancu_store::testing::defect::{self, Defect};
 
 /// A write request whose outcome must be redacted.
 pub(super) struct WriteRequest {

@@ -17,9 +17,9 @@ use turmoil::Sim;
 
 use crate::raft::Node;
 use crate::service;
-use crate::storage::data_dir::DataDir;
-use crate::storage::state::{StateOptions, StateStore, Wrong, falsify};
-use crate::testing::simulated;
+use dancu_store::storage::data_dir::DataDir;
+use dancu_store::storage::state::{StateOptions, StateStore, Wrong, falsify};
+use dancu_store::testing::simulated;
 
 const CLIENT_PORT: u16 = 7000;
 const PEER_PORT: u16 = 7001;
@@ -81,7 +81,7 @@ impl Cluster {
             config.raft.check_every_entries = check_every;
             config.storage.block_cache_mb = 1;
             config.storage.memtable_mb = 1;
-            // The audit log uses a real thread and disk. It is tested in src/node/audit, src/node/service/tests, and with real
+            // The audit log uses a real thread and disk. It is tested in src/store/audit, src/node/service/tests, and with real
             // processes in tests/it.
             config.audit.enabled = false;
             Host {

@@ -21,7 +21,7 @@ use tokio::time::sleep;
 use super::cluster::Cluster;
 use super::elections::cluster_at;
 use super::operator;
-use crate::testing::simulated::{GrayFault, set_gray_fault};
+use dancu_store::testing::simulated::{GrayFault, set_gray_fault};
 
 /// The time within which writes must resume and the status must report a fault, for nearby and for distant nodes. Both allow for
 /// an election with split votes.

@@ -22,7 +22,7 @@
 //! - `check` checks the requests and responses that these clients recorded.
 //!
 //! The `turmoil` crate gives each host a runtime whose clock advances only with the simulation, and a network that drops, holds
-//! and delays messages. `src/node/testing/simulated.rs` replaces the other sources of nondeterminism: the log's I/O thread
+//! and delays messages. `src/store/testing/simulated.rs` replaces the other sources of nondeterminism: the log's I/O thread
 //! becomes a task that takes simulated time, blocking work runs inline, and openraft's random numbers come from the seed.
 //!
 //! A simulated crash drops the host's runtime at the end of a simulation step, so all its tasks end at their current await
@@ -70,7 +70,7 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use crate::testing::simulated;
+use dancu_store::testing::simulated;
 
 /// Duration of a tick.
 const TICK: Duration = Duration::from_millis(2);

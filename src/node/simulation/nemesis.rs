@@ -12,8 +12,8 @@ use super::cluster::Cluster;
 use super::distance::Distances;
 use super::operator::Orders;
 use super::twin::Twin;
-use crate::storage::state::Wrong;
-use crate::testing::simulated::{GrayFault, set_gray_fault};
+use dancu_store::storage::state::Wrong;
+use dancu_store::testing::simulated::{GrayFault, set_gray_fault};
 
 /// Maximum number of concurrent faults.
 const MAX_CONCURRENT: usize = 3;

@@ -34,7 +34,8 @@ use dancu_runtime::config::sample::render;
 use prost::Message;
 use unicode_normalization::UnicodeNormalization;
 
-use crate::{raft, receipt, service, storage};
+use crate::{raft, service};
+use dancu_store::{receipt, storage};
 
 /// Decodes an input, and panics if a property is violated.
 pub type Target = fn(&[u8]);

@@ -1,14 +1,7 @@
-//! Test hooks inside the product: failpoints, injected bugs, a simulated network and disk, deliberate corruption of a node's
-//! database, and fuzz targets for the decoders. Production code calls only the hooks for failpoints and injected bugs. In a
-//! production build, those hooks do nothing.
+//! Support for tests outside this crate: deliberate corruption of a node's database, and fuzz targets for the decoders.
 
-pub(crate) mod defect;
-#[doc(hidden)]
-pub mod failpoint;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzz;
-#[cfg(test)]
-pub(crate) mod simulated;
 
 use std::sync::Arc;
 
@@ -16,8 +9,10 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::metrics::Metrics;
 
 use crate::raft::stores;
-use crate::storage::state;
-pub use crate::storage::state::Wrong;
+use dancu_store::storage::state;
+pub use dancu_store::storage::state::Wrong;
+#[doc(hidden)]
+pub use dancu_store::testing::failpoint;
 
 /// Falsifies the state of a stopped node.
 ///

@@ -160,8 +160,25 @@ fn log_filters_use_the_public_paths_of_modules() {
     for target in ["dancu_node::raft::node", "dancu_runtime::tls::expiry", "dancu_cli::node"] {
         assert!(filter.would_enable(target, &Level::DEBUG), "{target}");
     }
-    assert!(!filter.would_enable("dancu_node::storage", &Level::INFO));
+    assert!(!filter.would_enable("dancu_store::storage", &Level::INFO));
     assert!(!filter.would_enable("dancu_node::raft::peer::server", &Level::WARN));
+}
+
+#[test]
+fn log_filters_follow_modules_that_moved() {
+    let enables = |modules: &str, target| {
+        let config = LogConfig { level: format!("warn,{modules}"), ..LogConfig::default() };
+        config.filter().unwrap().would_enable(target, &tracing::Level::DEBUG)
+    };
+    for (modules, target, expected) in [
+        ("dancu::storage=debug", "dancu_store::storage::log", true),
+        ("dancu_node::storage=debug", "dancu_store::storage::log", true),
+        ("dancu_node::storage=debug", "dancu_store::audit", false),
+        ("dancu_node=debug", "dancu_store::backup", true),
+        ("dancu_store=warn,dancu_node=debug", "dancu_store::backup", false),
+    ] {
+        assert_eq!(enables(modules, target), expected, "{modules} {target}");
+    }
 }
 
 #[test]

@@ -75,18 +75,25 @@ impl LogConfig {
                 let aliases = filter
                     .iter()
                     .flat_map(|(target, level)| in_crates(target).into_iter().map(move |it| (it, level)));
-                Ok(filter.clone().with_targets(aliases))
+                // Of two levels for one target the later applies, so the targets as written come last.
+                Ok(filter.clone().with_targets(aliases).with_targets(filter))
             }
             None => Err(Problem::new("log.level", wrong)),
         }
     }
 }
 
-/// The log targets that a public path can mean. The `dancu` crate re-exports whole crates (`dancu::cli` is `dancu_cli`) and the
-/// modules of two more (`dancu::raft` is `dancu_node::raft`), while a log line carries the path of its definition.
+/// The log targets that a filter's target also means. The `dancu` crate re-exports whole crates (`dancu::cli` is `dancu_cli`) and
+/// the modules of three more (`dancu::raft` is `dancu_node::raft`), while a log line carries the path of its definition. Filters
+/// written for release 0.4.0 expect the modules of `dancu_store` in `dancu_node`.
 fn in_crates(target: &str) -> Vec<String> {
-    let Some(path) = target.strip_prefix("dancu::") else { return Vec::new() };
-    ["dancu_", "dancu_node::", "dancu_runtime::"].map(|prefix| format!("{prefix}{path}")).into()
+    let prefixes = ["dancu_", "dancu_node::", "dancu_runtime::", "dancu_store::"];
+    match target.split_once("::") {
+        Some(("dancu", path)) => prefixes.map(|prefix| format!("{prefix}{path}")).into(),
+        Some(("dancu_node", path)) => vec![format!("dancu_store::{path}")],
+        None if target == "dancu_node" => vec!["dancu_store".to_owned()],
+        _ => Vec::new(),
+    }
 }
 
 impl RaftConfig {

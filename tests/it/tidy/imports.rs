@@ -2,20 +2,20 @@
 
 use super::source::Source;
 
-/// For each module of `dancu-node`, the modules that it may use besides itself and `testing`. A module that is not listed is an
-/// error.
+/// For each module of `dancu-node` and `dancu-store`, the modules of its crate that it may use besides itself and `testing`. A
+/// module that is not listed is an error.
 const MAY_USE: [(&str, &[&str]); 10] = [
     ("build", &[]),
     ("lib", &[]),
-    ("service", &["raft", "receipt", "audit"]),
-    ("raft", &["backup", "receipt", "audit", "storage"]),
+    ("service", &["raft"]),
+    ("raft", &[]),
+    ("simulation", &["service", "raft"]),
     ("backup", &["audit", "storage"]),
     ("receipt", &["audit", "storage"]),
     ("audit", &["storage"]),
     ("storage", &[]),
-    ("simulation", &["service", "raft", "storage"]),
-    // The fuzz targets call the decoders of all modules. Nodes are built without them.
-    ("testing", &["service", "raft", "receipt", "storage"]),
+    // Fixtures and fuzz targets reach into most modules. Nodes are built without them.
+    ("testing", &["service", "raft", "backup", "audit", "storage"]),
 ];
 
 /// Crates that only one module may use, so that replacing them affects only that module.
@@ -36,7 +36,7 @@ pub fn direction(source: &Source) -> Vec<String> {
     let top = source.module();
     let Some((_, allowed)) = MAY_USE.iter().find(|(folder, _)| *folder == top) else {
         return vec![format!(
-            "{}: src/node/{top} has no line in tests/it/tidy/imports.rs: add the folders that it may use",
+            "{}: the module {top} has no line in tests/it/tidy/imports.rs: add the modules that it may use",
             source.path
         )];
     };
@@ -49,6 +49,14 @@ pub fn direction(source: &Source) -> Vec<String> {
         .collect();
     complaints.dedup();
     complaints
+}
+
+/// Finds uses of `dancu-store` in the API, other than those of the audit log and receipts. The API reads the state only through
+/// `raft`, which decides when a read is safe.
+pub fn state_through_raft(source: &Source) -> Vec<String> {
+    let used = uses(&source.code, "dancu_store").into_iter();
+    let forbidden = used.filter(|used| !["audit", "receipt", "testing"].contains(&used.as_str()));
+    forbidden.map(|used| format!("{}: service must not use {used}", source.path)).collect()
 }
 
 /// Finds crates that are used outside the module that owns them.
@@ -128,19 +136,25 @@ fn has_word(code: &str, word: &str) -> bool {
 #[test]
 fn forbidden_use_is_found() {
     let bad = |path: &str, code: &str| direction(&Source::new(path, code)).len();
-    assert_eq!(bad("src/node/storage/log.rs", "fn a() { crate::raft::Node::new() }"), 1);
+    assert_eq!(bad("src/store/storage/log.rs", "fn a() { crate::raft::Node::new() }"), 1);
     assert_eq!(
-        bad("src/node/storage/log.rs", "use crate::{proto::store, raft::{Node, service}, service};"),
+        bad("src/store/storage/log.rs", "use crate::{proto::store, raft::{Node, service}, service};"),
         2
     );
     assert_eq!(bad("src/node/helpers/mod.rs", ""), 1);
     assert_eq!(
         bad(
             "src/node/raft/mod.rs",
-            "use crate::{proto::store, storage}; // crate::service\nuse crate::raft::b;"
+            "use crate::{proto::store, testing}; // crate::service\nuse crate::raft::b;"
         ),
         0
     );
+}
+
+#[test]
+fn storage_in_the_api_is_found() {
+    let bad = |code: &str| state_through_raft(&Source::new("src/node/service/read.rs", code)).len();
+    assert_eq!((bad("use dancu_store::{audit, storage::state};"), bad("use dancu_store::receipt;")), (1, 0));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! | File | What it checks |
 //! |---|---|
-//! | imports.rs | Modules of `dancu-node` import only the modules and crates (openraft, rocksdb) that they are allowed to use. Unsafe code stays in one file. |
+//! | imports.rs | Modules of `dancu-node` and `dancu-store` import only the modules and crates (openraft, rocksdb) that they are allowed to use. Unsafe code stays in one file. |
 //! | sizes.rs | Files and functions do not exceed their maximum length. |
 //! | words.rs | Every file has module docs, and no file contains a forbidden word. |
 //! | proto.rs | Every declaration in a .proto file has a comment. |
@@ -40,7 +40,8 @@ fn check_rust(folders: &[&str], rule: impl Fn(&Source) -> Vec<String>) {
 
 #[test]
 fn folders_are_used_in_one_direction() {
-    check_rust(&["src/node"], imports::direction);
+    check_rust(&["src/node", "src/store"], imports::direction);
+    check_rust(&["src/node/service"], imports::state_through_raft);
 }
 
 #[test]

@@ -32,8 +32,8 @@ use std::sync::atomic::{AtomicU8, Ordering};
 pub use self::issuer::{Issuer, IssuerError};
 pub use self::process::Process;
 use dancu_client::Certificates;
-use dancu_node::storage::sealing::MasterKey;
 use dancu_runtime::config::{NodeConfig, Role};
+use dancu_store::storage::sealing::MasterKey;
 
 /// Node processes that share a directory. They start without belonging to a cluster.
 pub struct Fleet {

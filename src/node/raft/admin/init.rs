@@ -29,7 +29,7 @@ use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::peer::channel::{Me, To};
 use crate::raft::replica::Replica;
-use crate::storage::data_dir::Identity;
+use dancu_store::storage::data_dir::Identity;
 
 /// The field of the request that errors refer to.
 const FIELD: &str = "peer_addresses";

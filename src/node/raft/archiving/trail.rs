@@ -15,10 +15,10 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 use super::Archiving;
-use crate::backup::trail::{LogState, Logs, Manifest, TrailArchiver};
-use crate::backup::{Archive, BackupError};
 use crate::raft::replica::{Replica, upgrade_after};
 use crate::raft::{audit_copies, leader};
+use dancu_store::backup::trail::{LogState, Logs, Manifest, TrailArchiver};
+use dancu_store::backup::{Archive, BackupError};
 
 /// Timeout for a central node to list its logs. A node that does not respond delays each round by this much.
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);

@@ -11,8 +11,8 @@ use dancu_runtime::background;
 use dancu_runtime::config::NodeConfig;
 
 use crate::raft::replica::{Replica, upgrade_after};
-use crate::storage::error::StorageError;
-use crate::storage::sealing::{Keyring, MasterKey, Masters};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::sealing::{Keyring, MasterKey, Masters};
 
 /// The time between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);

@@ -8,16 +8,16 @@ use dancu_runtime::config::{AuditConfig, Role};
 use dancu_runtime::metrics::Metrics;
 
 use super::*;
-use crate::audit::{Audit, Owner};
 use crate::raft::Node;
-use crate::receipt;
-use crate::storage::data_dir::Identity;
-use crate::storage::files::write_atomically;
-use crate::storage::log::{LogEntry, LogOptions, LogStore};
-use crate::storage::sealing::Keyring;
-use crate::storage::sealing::tests::{rotated, sealed};
-use crate::storage::state::{Digest, StateOptions, StateStore};
-use crate::testing::failpoint::{Failpoint, ends_before};
+use dancu_store::audit::{Audit, Owner};
+use dancu_store::receipt;
+use dancu_store::storage::data_dir::Identity;
+use dancu_store::storage::files::write_atomically;
+use dancu_store::storage::log::{LogEntry, LogOptions, LogStore};
+use dancu_store::storage::sealing::Keyring;
+use dancu_store::storage::state::{Digest, StateOptions, StateStore};
+use dancu_store::testing::failpoint::{Failpoint, ends_before};
+use dancu_store::testing::keyrings::{rotated, sealed};
 
 /// The environment variable that specifies the data directory to rewrite.
 const FOLDER: &str = "DANCU_REWRITE_FOLDER";

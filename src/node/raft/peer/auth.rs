@@ -11,7 +11,7 @@ use tonic::transport::server::TcpConnectInfo;
 use tonic::{Extensions, Request, Status};
 
 use crate::raft::peer_incarnations::{Claimed, PeerIncarnations};
-use crate::storage::data_dir::Identity;
+use dancu_store::storage::data_dir::Identity;
 
 /// The cluster's id.
 const CLUSTER: &str = "dancu-cluster";

@@ -15,7 +15,7 @@ use tonic::transport::Endpoint;
 use crate::raft::peer::auth::Claim;
 use crate::raft::peer::route::{Addresses, Route};
 use crate::raft::peer_incarnations::PeerIncarnations;
-use crate::storage::data_dir::Identity;
+use dancu_store::storage::data_dir::Identity;
 
 pub type Client = PeerClient<InterceptedService<Route, Claim>>;
 

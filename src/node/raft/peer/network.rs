@@ -40,8 +40,8 @@ use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::snapshot::{Transfer, pace_for};
 use crate::raft::peer::stream_end::{too_far_behind, until_aborted, until_purged, with_response_limit};
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
-use crate::storage::state::Snapshot;
-use crate::testing::defect::{self, Defect};
+use dancu_store::storage::state::Snapshot;
+use dancu_store::testing::defect::{self, Defect};
 
 /// A follower's response.
 pub(super) type AppendResult = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;

@@ -47,8 +47,8 @@ use crate::raft::peer::{auth, snapshot};
 use crate::raft::replica::Replica;
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
 use crate::raft::{audit_copies, audit_sync, leader};
-use crate::storage::error::StorageError;
-use crate::storage::state::{Incoming, Snapshot};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::state::{Incoming, Snapshot};
 
 /// Bytes of entries in flight on one append stream.
 const WINDOW_BYTES: u32 = 4 << 20;

@@ -31,7 +31,7 @@ use crate::raft::fault::Fault;
 use crate::raft::leader;
 use crate::raft::peer::channel::Client;
 use crate::raft::peer::progress::Progress;
-use crate::storage::state::{Incoming, ReceiveError, Snapshot, StateStore};
+use dancu_store::storage::state::{Incoming, ReceiveError, Snapshot, StateStore};
 
 /// Maximum bytes of data in a message.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -298,7 +298,7 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::storage::sealing::tests::sealed;
+    use dancu_store::testing::keyrings::sealed;
 
     #[test]
     fn missing_parts_are_sent_and_damage_is_detected() {

@@ -30,8 +30,8 @@ use super::prefetch::Prefetcher;
 use crate::raft::context::Context;
 use crate::raft::error::ProposeError;
 use crate::raft::leader;
-use crate::storage::state::{Commands, Decided, Decider, Making, Readiness, counting_reads};
-use crate::testing::defect::{self, Defect};
+use dancu_store::storage::state::{Commands, Decided, Decider, Making, Readiness, counting_reads};
+use dancu_store::testing::defect::{self, Defect};
 
 /// The interval at which a leader that is waiting for its state checks whether it is still the leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -15,7 +15,7 @@ use futures::future::join_all;
 
 use super::{MAX_INLINE_BYTES, writes_of};
 use crate::raft::stall::Stalls;
-use crate::storage::state::{StateStore, counting_reads};
+use dancu_store::storage::state::{StateStore, counting_reads};
 
 /// Dry runs go on while at least one in this many writes reads a block.
 const WRITES_PER_READ: u64 = 4;
@@ -96,7 +96,7 @@ mod tests {
     use dancu_proto::registry::Write;
 
     use super::*;
-    use crate::storage::state::StateOptions;
+    use dancu_store::storage::state::StateOptions;
 
     fn set(writes: usize) -> Command {
         let set = WriteSet { writes: vec![Write::default(); writes], ..WriteSet::default() };

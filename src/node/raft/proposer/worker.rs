@@ -26,8 +26,8 @@ use crate::raft::context::Context;
 use crate::raft::convert;
 use crate::raft::error::ProposeError;
 use crate::raft::types::{Proposal, TypeConfig};
-use crate::storage::state::Outcome;
-use crate::testing::defect::{self, Defect};
+use dancu_store::storage::state::Outcome;
+use dancu_store::testing::defect::{self, Defect};
 
 /// If an entry has been in flight for this long, the round trip is considered long, and the next entry is pipelined.
 const PIPELINE_AFTER: Duration = Duration::from_millis(10);

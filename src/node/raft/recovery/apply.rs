@@ -43,11 +43,11 @@ use super::numbering::{HighWater, RANDOM_DISTANCE};
 use super::{CHUNK_BYTES, Recovered, damage, decoded, described, last_membership, locked};
 use crate::raft::leader::voters_of;
 use crate::raft::stores;
-use crate::storage::data_dir::{DataDir, Identity, give_to_owner};
-use crate::storage::error::StorageError;
-use crate::storage::lineage;
-use crate::storage::log::{LogEntry, LogStore};
-use crate::storage::state::StateStore;
+use dancu_store::storage::data_dir::{DataDir, Identity, give_to_owner};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::lineage;
+use dancu_store::storage::log::{LogEntry, LogStore};
+use dancu_store::storage::state::StateStore;
 
 /// Makes a stopped node the first and only voter of a new cluster. `member` is its description in that cluster. `lost_changes`
 /// are shown to the operator who confirms the recovery. Resumes if it is run again after an interruption.

@@ -7,8 +7,8 @@ use std::{fs, io};
 
 use dancu_encryption::Files;
 
-use crate::storage::error::StorageError;
-use crate::storage::verify::TableCheck;
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::verify::TableCheck;
 
 /// The last bytes of every complete table file (`kBlockBasedTableMagicNumber` in RocksDB).
 const TABLE_MAGIC: [u8; 8] = 0x88e2_41b7_85f4_cff7_u64.to_le_bytes();

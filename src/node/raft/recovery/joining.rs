@@ -33,9 +33,9 @@ use super::{Survivor, locked, survivor};
 use crate::raft::history::contradicts;
 use crate::raft::peer::channel::{Me, To};
 use crate::raft::peer::client::adopt;
-use crate::storage::data_dir::Identity;
-use crate::storage::error::StorageError;
-use crate::storage::lineage;
+use dancu_store::storage::data_dir::Identity;
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::lineage;
 
 /// The later of two entries of one log.
 pub(super) fn highest(one: Option<LogId>, other: Option<LogId>) -> Option<LogId> {

@@ -16,9 +16,9 @@ use dancu_testkit::fixtures::{context, plain_person};
 
 use super::joining::take_part;
 use super::*;
-use crate::storage::log::{LogOptions, LogStore};
-use crate::storage::state::{StateOptions, StateStore};
-use crate::testing::failpoint::{Failpoint, ends_before};
+use dancu_store::storage::log::{LogOptions, LogStore};
+use dancu_store::storage::state::{StateOptions, StateStore};
+use dancu_store::testing::failpoint::{Failpoint, ends_before};
 
 /// The environment variable that specifies the data directory to recover.
 const FOLDER: &str = "DANCU_RECOVER_FOLDER";

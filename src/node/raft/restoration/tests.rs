@@ -23,10 +23,10 @@ use dancu_testkit::fixtures::{context, plain_person};
 use prost::Message;
 
 use super::*;
-use crate::backup::{Archive, Newest, Place, PrivateKey};
-use crate::storage::log::{LogEntry, LogOptions, LogStore};
-use crate::storage::state::{StateOptions, StateStore};
-use crate::testing::failpoint::{Failpoint, ends_before};
+use dancu_store::backup::{Archive, Newest, Place, PrivateKey};
+use dancu_store::storage::log::{LogEntry, LogOptions, LogStore};
+use dancu_store::storage::state::{StateOptions, StateStore};
+use dancu_store::testing::failpoint::{Failpoint, ends_before};
 
 /// The environment variable that specifies the directory for the process to be killed.
 const FOLDER: &str = "DANCU_RESTORE_FOLDER";
@@ -291,7 +291,7 @@ async fn restore_lists_the_deaths_of_every_later_sibling() {
 
 #[test]
 fn report_of_a_restore_that_goes_back_far_is_bounded_and_counts_the_rest() {
-    use crate::backup::Restriction;
+    use dancu_store::backup::Restriction;
     let lifted_restrictions =
         [(Restriction::Death, (1..=5000).collect()), (Restriction::EidLock, [7].into())].into();
     let withdrawn = Withdrawn { lifted_restrictions, lost_revisions: 9000, ..Withdrawn::default() };

@@ -52,7 +52,7 @@ use self::body::SharedBody;
 use self::codec::Codec;
 use super::dispatch::{self, ConnectionContext, Dispatcher};
 use super::status;
-use crate::receipt::KEYS_PATH;
+use dancu_store::receipt::KEYS_PATH;
 
 const VERSION: HeaderName = HeaderName::from_static("connect-protocol-version");
 const TIMEOUT: HeaderName = HeaderName::from_static("connect-timeout-ms");

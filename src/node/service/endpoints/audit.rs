@@ -24,9 +24,9 @@ use dancu_proto::registry::{
 use futures::stream::BoxStream;
 use tonic::{Request, Response, Status};
 
-use crate::audit::{AuditError, Segments, merkle, record};
 use crate::service::lookup::Lookup;
 use crate::service::status;
+use dancu_store::audit::{AuditError, Segments, merkle, record};
 
 service! {
     registry::audit_server::Audit;
@@ -135,7 +135,7 @@ async fn consistency(
 async fn read_log_blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, AuditError> + Send + 'static,
 ) -> Result<T, Status> {
-    let done = crate::audit::blocking(work)
+    let done = dancu_store::audit::blocking(work)
         .await
         .map_err(|_| status::internal_bug("the thread of a lookup panicked"))?;
     done.map_err(|error| {

@@ -1,4 +1,4 @@
-//! Serves the methods that can return a *receipt*, a signed record of the response (see [`crate::receipt`]). If the request asks
+//! Serves the methods that can return a *receipt*, a signed record of the response (see [`dancu_store::receipt`]). If the request asks
 //! for one, the node takes these steps:
 //!
 //! 1. It checks that it can sign a receipt for this method, so that a request that must fail costs no guess.
@@ -15,9 +15,9 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, RequestContext};
 use tonic::Status;
 
-use crate::receipt::{Attestable, Issuer, NotIssued, Unsigned, version_for};
 use crate::service::lookup::Lookup;
 use crate::service::status;
+use dancu_store::receipt::{Attestable, Issuer, NotIssued, Unsigned, version_for};
 
 /// A response that may still need its receipt.
 pub struct Pending<Q: Attestable> {

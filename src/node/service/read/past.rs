@@ -22,7 +22,7 @@ use dancu_proto::registry::{Consistency, ErrorReason, Person, Rejection};
 use tonic::Status;
 
 use super::{LicensedView, Records};
-use crate::testing::defect::{self, Defect};
+use dancu_store::testing::defect::{self, Defect};
 
 impl LicensedView {
     /// Whether the caller may see values that have been replaced.

@@ -27,7 +27,7 @@ use parking_lot::Mutex;
 
 pub(in crate::service) use self::scans::Changes;
 use crate::raft::{AsOf, NameCursor, ReadError, Resolved, StateView};
-use crate::testing::defect::{self, Defect};
+use dancu_store::testing::defect::{self, Defect};
 
 /// The state at one revision, without what protections hide from the caller. Its methods are those of [`StateView`].
 #[derive(Clone)]

@@ -36,7 +36,7 @@ use super::endpoints::reflection;
 use super::read::mode;
 use super::{dispatch, status, transport};
 use crate::raft::{AsOf, Error, ReadMode};
-use crate::receipt::KeySet;
+use dancu_store::receipt::KeySet;
 
 /// Admits every call.
 struct Open;

@@ -28,7 +28,10 @@ fn seeds(target: &str) -> Vec<(u8, Vec<u8>)> {
     let of = |kind: u8, many: Vec<Vec<u8>>| many.into_iter().map(move |bytes| (kind, bytes));
     match target {
         "log" => (0..).zip(storage::log::fuzz::seeds()).collect(),
-        "state" => (0..).zip(storage::state::fuzz::seeds()).flat_map(|(kind, many)| of(kind, many)).collect(),
+        "state" => (0..)
+            .zip(storage::state::fuzz::seeds(full_person(), context()))
+            .flat_map(|(kind, many)| of(kind, many))
+            .collect(),
         "peer" => peer_seeds(),
         "request" => request_seeds(),
         "receipt" => receipt::fuzz::seeds(),

@@ -38,8 +38,8 @@ use crate::raft::agreement::StateCheck;
 use crate::raft::leader;
 use crate::raft::replica::Replica;
 use crate::raft::types::{LogId, Payload, Proposal, RaftSnapshot, TypeConfig, Vote};
-use crate::storage::state::replaced_by;
-use crate::testing::defect::{self, Defect};
+use dancu_store::storage::state::replaced_by;
+use dancu_store::testing::defect::{self, Defect};
 
 /// Up to this many records are looked up on the current thread, for the reason given at `state_machine::MAX_INLINE_BYTES`.
 const MAX_INLINE_RECORDS: usize = 8;

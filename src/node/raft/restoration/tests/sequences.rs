@@ -21,7 +21,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
 use super::*;
-use crate::storage::state::{AsOf, AsOfError, ReadError};
+use dancu_store::storage::state::{AsOf, AsOfError, ReadError};
 
 const SHOP: &str = "SHOP01";
 

@@ -11,10 +11,10 @@ use dancu_runtime::config::AuditConfig;
 use tokio::time::Instant;
 
 use super::*;
-use crate::audit::{self, Audit};
-use crate::backup::trail::TrailArchiver;
-use crate::backup::trail::tests::{Cluster, ORIGIN};
 use crate::raft::Node;
+use dancu_store::audit::{self, Audit};
+use dancu_store::backup::trail::TrailArchiver;
+use dancu_store::testing::memory_logs::{Cluster, ORIGIN};
 
 /// Adds the audit logs of node 1, and of a node 7 that the registry's backup does not know.
 async fn add_trail(dir: &Path) {

@@ -15,10 +15,10 @@ use super::history::{
     fetch_all_logs, limit, limit_to, mark_undone, place, read, records_of, token, with_duplicates,
 };
 use super::read_log_blocking;
-use crate::audit::archive::RecordPosition;
-use crate::audit::{Audit, AuditError};
 use crate::service::lookup::Lookup;
 use crate::service::read::{LicensedView, valid_key};
+use dancu_store::audit::archive::RecordPosition;
+use dancu_store::audit::{Audit, AuditError};
 
 /// The number of records to look up at a time.
 const STEP: usize = 500;

@@ -14,8 +14,8 @@ use futures::stream::{self, BoxStream, StreamExt};
 use tonic::Status;
 
 use super::{provable, read_log_blocking, requested_node};
-use crate::audit::{Segments, checkpoint};
 use crate::service::lookup::Lookup;
+use dancu_store::audit::{Segments, checkpoint};
 
 /// Bytes of records in one message.
 const CHUNK_BYTES: usize = 256 << 10;

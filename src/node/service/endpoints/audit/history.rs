@@ -15,12 +15,12 @@ use prost::Message;
 use tonic::{Code, Status};
 
 use super::read_log_blocking;
-use crate::audit::archive::RecordPosition;
-use crate::audit::{Audit, AuditError, gaps, record};
 use crate::service::gateway;
 use crate::service::lookup::Lookup;
 use crate::service::read::{LicensedView, valid_key};
 use crate::service::status;
+use dancu_store::audit::archive::RecordPosition;
+use dancu_store::audit::{Audit, AuditError, gaps, record};
 
 /// Default number of accesses in a response.
 const DEFAULT_LIMIT: usize = 50;
@@ -258,7 +258,7 @@ mod tests {
     use dancu_runtime::metrics::Metrics;
 
     use super::*;
-    use crate::audit::Owner;
+    use dancu_store::audit::Owner;
 
     /// A page without any readable record must not be reported as the last one.
     #[test]

@@ -30,7 +30,7 @@ use dancu_runtime::machine::{self, now_ms};
 use crate::service::lookup::Lookup;
 use crate::service::read::LicensedView;
 use crate::service::status;
-use crate::testing::defect::{self, Defect};
+use dancu_store::testing::defect::{self, Defect};
 
 /// The maximum number of months in one request for events.
 const MONTHS: u32 = 120;

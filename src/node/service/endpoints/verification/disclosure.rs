@@ -11,7 +11,7 @@ use dancu_domain::policy::Licence;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{KeyResolution, PersonKey, Standing};
 
-use crate::testing::defect::{self, Defect};
+use dancu_store::testing::defect::{self, Defect};
 
 /// The result in the audit record of a verification that failed only because the policy requires a living person.
 pub const NOT_LIVING: &str = "NOT_LIVING";

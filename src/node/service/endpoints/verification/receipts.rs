@@ -4,8 +4,8 @@ use dancu_proto::registry::{AttestedAnswer, ReceiptVerdict, VerifyReceiptRequest
 use tonic::Status;
 
 use crate::raft::ReadMode;
-use crate::receipt::{Checked, Refused, attested, check};
 use crate::service::lookup::Lookup;
+use dancu_store::receipt::{Checked, Refused, attested, check};
 
 /// Checks whether a receipt is genuine.
 pub async fn verify(call: &Lookup, request: VerifyReceiptRequest) -> Result<VerifyReceiptResponse, Status> {

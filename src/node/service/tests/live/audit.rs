@@ -13,9 +13,9 @@ use prost::Message;
 use prost_types::FileDescriptorSet;
 
 use super::*;
-use crate::audit::checkpoint::{is_signed, root};
-use crate::audit::verify::Check;
-use crate::audit::{self, merkle};
+use dancu_store::audit::checkpoint::{is_signed, root};
+use dancu_store::audit::verify::Check;
+use dancu_store::audit::{self, merkle};
 
 /// The methods that read the registry.
 const LOOKUPS: [&str; 22] = [

@@ -8,8 +8,8 @@ use hyper::Version;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::receipt::{KEYS_PATH, KeySet};
 use crate::service::tests::connect::{VERSIONS, ask, get, post, whole};
+use dancu_store::receipt::{KEYS_PATH, KeySet};
 
 impl Server {
     /// Calls a method with JSON. Returns the HTTP status and the response.

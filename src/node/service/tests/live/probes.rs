@@ -16,7 +16,7 @@ async fn full_disk_of_the_audit_log_makes_the_node_unready_until_there_is_room()
     let read = async || server.read(Key::PersonUid(uid), ReadOptions::default()).await;
     read().await.unwrap();
     let log = server.node.audit().unwrap().log().unwrap();
-    let next = crate::audit::log::segments::name(log.segments().size());
+    let next = dancu_store::audit::log::segments::name(log.segments().size());
     let next = server.folder.path().join("audit/1").join(format!("{next}.tmp"));
     std::os::unix::fs::symlink("/dev/full", &next).unwrap();
     read().await.unwrap_err();

@@ -25,8 +25,8 @@ use tracing::subscriber::{DefaultGuard, NoSubscriber};
 use tracing::{Dispatch, Level};
 
 use super::{Server, context, create, eventually, id, key, person};
-use crate::audit::Recorded;
 use crate::service::output_commit::OutputCommit;
+use dancu_store::audit::Recorded;
 
 const PARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 

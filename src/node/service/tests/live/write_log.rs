@@ -14,10 +14,10 @@ use serde_json::json;
 use super::audit::{asked, key};
 use super::licensed::{agency, narrow};
 use super::*;
-use crate::audit::checkpoint::{is_signed, root};
-use crate::audit::verify::Check;
-use crate::audit::{merkle, record};
 use crate::raft::write_log;
+use dancu_store::audit::checkpoint::{is_signed, root};
+use dancu_store::audit::verify::Check;
+use dancu_store::audit::{merkle, record};
 
 impl Server {
     fn trail(&self) -> AuditClient<Channel> {

@@ -15,7 +15,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
 use super::*;
-use crate::audit::record;
+use dancu_store::audit::record;
 
 const ROUNDS: usize = 3;
 const WRITES_PER_ROUND: usize = 60;

@@ -43,7 +43,7 @@ use super::answers::{
 use super::questions::{About, CHECK_WRITE, by_uid, fresh, questions, with_receipt};
 use super::types::{KnownValues, Types, with_field_of};
 use super::{raw, *};
-use crate::testing::defect::Defect;
+use dancu_store::testing::defect::Defect;
 
 /// The number of seeds in a default run, starting at 1.
 const SEEDS: u64 = 300;
@@ -414,14 +414,14 @@ fn log_sizes(server: &Server) -> [u64; 2] {
 
 /// The records that both logs have gained since they had these sizes.
 fn recorded_since(server: &Server, [own, writes]: [u64; 2]) -> Vec<dancu_proto::registry::AccessRecord> {
-    use crate::audit::record::decode;
+    use dancu_store::audit::record::decode;
     let own = audited(server).read(own, usize::MAX).unwrap();
     let writes = server.node.replica().unwrap().state.write_records(writes, usize::MAX).unwrap().records;
     let own = own.iter().map(|(at, bytes)| decode(bytes, 1, *at).unwrap());
     own.chain(writes.iter().map(|(at, bytes)| decode(bytes, dancu_proto::WRITE_LOG, *at).unwrap())).collect()
 }
 
-fn audited(server: &Server) -> Arc<crate::audit::Segments> {
+fn audited(server: &Server) -> Arc<dancu_store::audit::Segments> {
     server.node.audit().unwrap().log().unwrap().segments().clone()
 }
 

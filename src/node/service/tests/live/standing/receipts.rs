@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::cards::{qr, scanned_card};
 use super::*;
-use crate::receipt::{Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, OTHER_DATE, check};
+use dancu_store::receipt::{Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, OTHER_DATE, check};
 
 impl Registry {
     async fn signing() -> Self {

@@ -1,0 +1,45 @@
+//! The audit trail in a backup: the logs of all members and former members, with their signed checkpoints.
+//!
+//! ```text
+//! object                                                            content
+//! audit/<node>/<node>-<first>-<end>-<signed>-<from>-<until>-<bytes>  a piece: the records first..end of one log; encrypted
+//! audit-newest                                                      the manifest: which logs exist, and their sizes; plaintext
+//! ```
+//!
+//! A *piece* is an excerpt of a log (see `audit::excerpt`). It is verified before it is uploaded and again when it is read. Pieces
+//! may overlap, so several nodes can write to one archive without coordination. The names of the pieces show what the backup has,
+//! and the manifest shows what it should have. The difference is what a status, a drill or a restore reports as missing.
+//!
+//! The records of applied writes are not stored here. They are part of the registry's state, and thus of every base backup and log
+//! segment.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `pieces` | derives from object names what is missing, what to merge and what to delete; pure |
+//! | `manifest` | the sizes of the logs, and when they were observed |
+//! | `archiver` | uploads, merges and deletes pieces |
+//! | `report` | describes what an archive has and lacks |
+//! | `restore` | reads and verifies the pieces, for a restore or a drill |
+//! | `writes` | keeps the records of the writes that a point-in-time recovery undoes |
+//!
+//! Earlier releases list neither `audit/` nor the manifest, so they neither read nor delete them.
+//!
+//! # Deliberately absent
+//! Logs with holes. A log on a node has consecutive positions, so if a piece in the middle is lost, a restore takes the longest
+//! stretch and reports the rest. While the cluster runs, the archiver fills such a hole from the central nodes.
+
+mod archiver;
+mod manifest;
+mod pieces;
+mod report;
+mod restore;
+#[cfg(test)]
+mod tests;
+mod writes;
+
+pub use archiver::{Logs, TrailArchiver};
+pub use manifest::{LogState, Manifest};
+pub use report::{TrailLog, TrailReport};
+pub(super) use restore::verify;
+pub use restore::{ClusterLogs, restore};
+pub use writes::LaterWrites;

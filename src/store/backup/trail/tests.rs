@@ -1,0 +1,325 @@
+//! Tests of the audit trail in a backup, with logs and an object store in memory.
+
+use std::sync::Arc;
+
+use dancu_proto::registry::{AccessRecord, AuditGap};
+use dancu_proto::store::{Fork, Lineage};
+use dancu_testkit::fixtures::seed;
+use object_store::memory::InMemory;
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+use tempfile::TempDir;
+
+use super::pieces::{MERGE_COUNT, Piece};
+use super::{ClusterLogs, LogState, Manifest, TrailArchiver, TrailReport, restore, verify};
+use crate::audit::archive::Archive as Copies;
+use crate::audit::{self, Owner};
+use crate::backup::pruning::Unused;
+use crate::backup::{Archive, Place, PrivateKey, Source};
+use crate::storage::codec;
+use crate::testing::memory_logs::{Cluster, MemoryLog, NOW_MS, ORIGIN, time_of};
+
+/// A backup location and its key.
+struct Backup {
+    place: Place,
+    key: String,
+}
+
+impl Backup {
+    fn new() -> Self {
+        Self { place: Place::new(Arc::new(InMemory::new()), "memory"), key: PrivateKey::generate().unwrap() }
+    }
+
+    fn archive(&self, cluster_id: &str) -> Archive {
+        Archive::of(&self.place, cluster_id, &PrivateKey::parse(&self.key).unwrap().public())
+    }
+
+    /// An archiver that has just started, and therefore begins by listing the pieces.
+    fn archiver(&self, cluster_id: &str, keep_ms: u64) -> TrailArchiver {
+        TrailArchiver::new(self.archive(cluster_id), PrivateKey::parse(&self.key).unwrap().public(), keep_ms)
+    }
+
+    /// Starts an archiver, and runs it until it has everything.
+    async fn take(&self, cluster_id: &str, cluster: &Cluster) {
+        cluster.archive(&mut self.archiver(cluster_id, 0)).await.unwrap();
+    }
+
+    /// The pieces of a log in the first cluster's archive, in order.
+    async fn pieces(&self, node_id: u64) -> Vec<Piece> {
+        let mut pieces =
+            self.archive(ORIGIN).trail_pieces().await.unwrap().remove(&node_id).unwrap_or_default();
+        pieces.sort_by_key(|piece| (piece.first, piece.end));
+        pieces
+    }
+
+    async fn source(&self, cluster_id: &str) -> Source {
+        Source::find(&self.place, PrivateKey::parse(&self.key).unwrap(), Some(cluster_id)).await.unwrap()
+    }
+
+    async fn restore_into(
+        &self,
+        data: &TempDir,
+        cluster_id: &str,
+        known: &ClusterLogs,
+    ) -> (TrailReport, u64) {
+        let copies =
+            Copies::new(data.path().to_owned(), Owner { cluster_id: ORIGIN.to_owned(), node_id: 0 }, 500);
+        let (report, node_id) =
+            restore(&self.source(cluster_id).await, known, &copies, |_| ()).await.unwrap();
+        let indexed = copies.index().unwrap().of_persons(&[1, 2, 3], None, 10_000).unwrap().len();
+        assert_eq!(indexed as u64, report.records());
+        drop(copies);
+        for log in &report.logs {
+            let found =
+                audit::verify::folder(&audit::folder(data.path(), log.node_id), None).unwrap().unwrap();
+            assert_eq!(
+                (found.first, found.size, found.covered),
+                (log.first, log.size, log.signed.max(log.first))
+            );
+        }
+        (report, node_id)
+    }
+
+    /// Restores into an empty directory, and checks that each reported log is there, valid and indexed.
+    async fn restore(&self, cluster_id: &str, known: &ClusterLogs) -> (TrailReport, u64) {
+        self.restore_into(&tempfile::tempdir().unwrap(), cluster_id, known).await
+    }
+
+    async fn damage(&self, piece: Piece) {
+        let archive = self.archive(ORIGIN);
+        let mut bytes = archive.place().get(&piece.name()).await.unwrap().unwrap().to_vec();
+        bytes[60] ^= 1;
+        archive.place().put(&piece.name(), bytes).await.unwrap();
+    }
+}
+
+fn state() -> ClusterLogs {
+    ClusterLogs { origin: ORIGIN.to_owned(), next_node_id: 3, ..ClusterLogs::default() }
+}
+
+fn logs(report: &TrailReport) -> Vec<(u64, u64, u64, u64)> {
+    report.logs.iter().map(|log| (log.node_id, log.first, log.size, log.signed)).collect()
+}
+
+fn missing(report: &TrailReport) -> Vec<(u64, u64, u64, bool)> {
+    report
+        .missing
+        .iter()
+        .map(|gap| (gap.node_id, gap.from_position, gap.until_position, gap.open_ended))
+        .collect()
+}
+
+/// A former member whose log is archived in five pieces of ten records.
+async fn five_pieces() -> (Backup, Cluster) {
+    let (backup, mut cluster) = (Backup::new(), Cluster { former: [2].into(), ..Cluster::default() });
+    let mut archiver = backup.archiver(ORIGIN, 0);
+    for _ in 0..5 {
+        cluster.log(2).grow(10).sign();
+        cluster.archive(&mut archiver).await.unwrap();
+    }
+    (backup, cluster)
+}
+
+#[tokio::test]
+async fn restore_has_all_logs_and_reports_where_those_of_members_end() {
+    let (backup, mut cluster) = (Backup::new(), Cluster { former: [2].into(), ..Cluster::default() });
+    cluster.log(1).grow(60).sign().grow(3);
+    // The backup begins after the first records were deleted.
+    cluster.log(2).grow(40).sign().first = 7;
+    // The registry's backup does not know this node yet.
+    cluster.log(5);
+    backup.take(ORIGIN, &cluster).await;
+    let status = backup.archive(ORIGIN).trail().await.unwrap();
+    assert_eq!((logs(&status), status.newest_ms), (vec![(1, 0, 63, 60), (2, 7, 40, 40)], Some(NOW_MS)));
+    assert_eq!(verify(&backup.source(ORIGIN).await, &state()).await.unwrap(), status);
+
+    let (report, node_id) = backup.restore(ORIGIN, &state()).await;
+    assert_eq!((logs(&report), node_id), (logs(&status), 6));
+    assert_eq!(missing(&report), [(1, 63, 63, true), (5, 0, 0, true)]);
+    assert!(report.missing.iter().all(|gap| (NOW_MS - 5000..NOW_MS).contains(&gap.from_ms)));
+    assert!(status.missing.is_empty() && report.problems.is_empty());
+}
+
+#[tokio::test]
+async fn checkpoint_that_is_signed_after_the_upload_is_archived_too() {
+    let (backup, mut cluster) = (Backup::new(), Cluster::default());
+    let mut archiver = backup.archiver(ORIGIN, 0);
+    cluster.log(1).grow(9);
+    cluster.archive(&mut archiver).await.unwrap();
+    cluster.log(1).sign();
+    for _idle in 0..3 {
+        cluster.archive(&mut archiver).await.unwrap();
+    }
+    assert_eq!(backup.pieces(1).await.len(), 2);
+    assert_eq!(logs(&backup.restore(ORIGIN, &state()).await.0), [(1, 0, 9, 9)]);
+}
+
+#[tokio::test]
+async fn log_that_contradicts_its_checkpoint_is_not_archived_but_the_others_are() {
+    let (backup, mut cluster) = (Backup::new(), Cluster::default());
+    cluster.log(2).grow(5).sign();
+    cluster.log(1).grow(5).sign().records[3] =
+        codec::encode(&AccessRecord { node_id: 1, position: 3, ..AccessRecord::default() });
+    let error = cluster.archive(&mut backup.archiver(ORIGIN, 0)).await.unwrap_err().to_string();
+    assert!(error.contains("node 1") && error.contains("differ from those that were signed"), "{error}");
+    let status = backup.archive(ORIGIN).trail().await.unwrap();
+    assert_eq!((logs(&status), missing(&status)), (vec![(2, 0, 5, 5)], vec![(1, 0, 5, false)]));
+}
+
+#[tokio::test]
+async fn forged_log_does_not_pass_as_the_one_that_the_cluster_committed() {
+    let (backup, _) = five_pieces().await;
+    let mut real = MemoryLog::new(ORIGIN, 2);
+    let mut known = state();
+    known.committed.insert(2, real.grow(5).sign().checkpoints[0].clone());
+    let drilled = verify(&backup.source(ORIGIN).await, &known).await.unwrap();
+    assert!(drilled.problems[0].contains("signed with another key"), "{drilled:?}");
+}
+
+#[tokio::test]
+async fn small_pieces_do_not_pile_up() {
+    let (backup, mut cluster) = (Backup::new(), Cluster::default());
+    let mut archiver = backup.archiver(ORIGIN, 0);
+    for _ in 0..2 * MERGE_COUNT + 10 {
+        cluster.log(1).grow(1).sign();
+        cluster.archive(&mut archiver).await.unwrap();
+    }
+    backup.take(ORIGIN, &cluster).await;
+    assert!(backup.pieces(1).await.len() < 20, "{:?}", backup.pieces(1).await);
+    let (data, size) = (tempfile::tempdir().unwrap(), cluster.log(1).size());
+    assert_eq!(logs(&backup.restore_into(&data, ORIGIN, &state()).await.0), [(1, 0, size, size)]);
+    assert_eq!(audit::checkpoint::kept(&audit::folder(data.path(), 1)).unwrap(), cluster.log(1).checkpoints);
+}
+
+#[tokio::test]
+async fn piece_expires_only_after_the_retention_period_and_its_deletion_in_the_cluster() {
+    let (backup, mut cluster) = five_pieces().await;
+    let archive = backup.archive(ORIGIN);
+    archive.prune(u64::MAX).await.unwrap();
+    let mut unused = Unused::default();
+    for _ in 0..2 {
+        archive.sweep(&mut unused).await.unwrap();
+    }
+    let older_than = |position| NOW_MS - time_of(position);
+    for (first, keep_ms, left) in
+        [(0, 1, 5), (35, 0, 5), (35, NOW_MS, 5), (35, older_than(15), 4), (35, 1, 2)]
+    {
+        cluster.log(2).first = first;
+        cluster.archive(&mut backup.archiver(ORIGIN, keep_ms)).await.unwrap();
+        assert_eq!(backup.pieces(2).await.len(), left, "{first} {keep_ms}");
+    }
+    let (report, _) = backup.restore(ORIGIN, &state()).await;
+    assert_eq!((logs(&report), missing(&report)), (vec![(2, 30, 50, 50)], vec![]));
+}
+
+#[tokio::test]
+async fn lost_piece_is_reported_and_uploaded_again() {
+    for (lost, gap) in [(0, (0, 10)), (1, (0, 20)), (3, (30, 50)), (4, (40, 50))] {
+        let (backup, cluster) = five_pieces().await;
+        let archive = backup.archive(ORIGIN);
+        archive.place().put(&backup.pieces(2).await[lost].name(), b"truncated".to_vec()).await.unwrap();
+        assert_eq!(missing(&archive.trail().await.unwrap()), [(2, gap.0, gap.1, false)]);
+        backup.take(ORIGIN, &cluster).await;
+        let status = archive.trail().await.unwrap();
+        assert_eq!((logs(&status), missing(&status)), (vec![(2, 0, 50, 50)], vec![]));
+    }
+}
+
+#[tokio::test]
+async fn damaged_piece_costs_the_shorter_side_of_the_log() {
+    for (damaged, restored, gap) in [(1, (20, 50), (0, 20)), (3, (0, 30), (30, 50))] {
+        let (backup, _) = five_pieces().await;
+        let piece = backup.pieces(2).await[damaged];
+        backup.damage(piece).await;
+        let drilled = verify(&backup.source(ORIGIN).await, &state()).await.unwrap();
+        let (report, _) = backup.restore(ORIGIN, &state()).await;
+        for report in [drilled, report] {
+            assert_eq!(logs(&report), [(2, restored.0, restored.1, restored.1)]);
+            assert_eq!(missing(&report), [(2, gap.0, gap.1, false)]);
+            let AuditGap { from_ms, until_ms, .. } = report.missing[0];
+            assert!(0 < from_ms && from_ms <= time_of(gap.0) && time_of(gap.1 - 1) <= until_ms, "{report:?}");
+            assert!(report.problems.len() == 1 && report.problems[0].contains(&piece.name()), "{report:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn repeated_restore_continues_each_log() {
+    let (backup, mut cluster) = five_pieces().await;
+    let data = tempfile::tempdir().unwrap();
+    backup.restore_into(&data, ORIGIN, &state()).await;
+    // The second run does not need this piece again.
+    backup.damage(backup.pieces(2).await[1]).await;
+    cluster.log(2).grow(5).sign();
+    backup.take(ORIGIN, &cluster).await;
+    let (report, _) = backup.restore_into(&data, ORIGIN, &state()).await;
+    assert_eq!((logs(&report), report.problems.len()), (vec![(2, 0, 55, 55)], 0));
+}
+
+#[tokio::test]
+async fn restore_reads_the_archives_of_all_clusters_of_the_registry() {
+    let (backup, mut cluster) = (Backup::new(), Cluster::default());
+    cluster.log(1).grow(10).sign();
+    backup.take(ORIGIN, &cluster).await;
+    let (first, _) = backup.restore(ORIGIN, &state()).await;
+    cluster.former.insert(1);
+    cluster.log(3).grow(4).sign();
+    backup.take("second", &cluster).await;
+    backup.damage(backup.pieces(1).await[0]).await;
+    // A cluster that was restored from another copy of the backup also has a node 3.
+    let mut sibling = Cluster::default();
+    sibling.log(3).grow(9).sign();
+    backup.take("third", &sibling).await;
+    let stranger = Manifest { origin: "other".to_owned(), logs: [(9, LogState::default())].into(), at_ms: 1 };
+    backup.archive("other").put_trail_manifest(&stranger).await.unwrap();
+
+    let (report, node_id) = backup.restore(ORIGIN, &state()).await;
+    assert_eq!((logs(&report), node_id), (vec![(1, 0, 10, 10), (3, 0, 4, 4)], 4));
+    assert!(report.problems.iter().any(|it| it.contains("cluster third gave the id 3")), "{report:?}");
+
+    // The gap of the first restore stays as it was.
+    let lineage = Lineage { forks: vec![Fork { audit_gaps: first.missing.clone(), ..Fork::default() }] };
+    let (report, _) = backup.restore("second", &ClusterLogs { lineage, ..state() }).await;
+    assert_eq!(missing(&report), [(1, 10, 10, true), (3, 4, 4, true)]);
+    assert_eq!(report.missing[0], first.missing[0]);
+}
+
+#[tokio::test]
+async fn node_without_contact_to_a_central_node_does_not_make_the_trail_look_fresh_or_shorter() {
+    let (backup, cluster) = five_pieces().await;
+    let before = backup.archive(ORIGIN).trail_manifest().await.unwrap().unwrap();
+    let alone = LogState { first: 50, size: 50, is_member: true, ..LogState::default() };
+    let listing = Manifest { at_ms: 0, logs: [(2, alone)].into(), ..cluster.listing() };
+    backup.archiver(ORIGIN, 1).archive(listing, &cluster).await.unwrap();
+    assert_eq!(backup.archive(ORIGIN).trail_manifest().await.unwrap(), Some(before));
+    assert_eq!(backup.pieces(2).await.len(), 5);
+}
+
+#[tokio::test]
+async fn two_nodes_that_restart_and_lose_objects_end_up_with_the_whole_trail() {
+    let first_seed = seed("backup::trail");
+    for seed in first_seed..first_seed.saturating_add(8) {
+        let (backup, mut cluster) = (Backup::new(), Cluster::default());
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let mut archivers = [backup.archiver(ORIGIN, 0), backup.archiver(ORIGIN, 0)];
+        for _ in 0..80 {
+            let (node_id, writer) = (rng.random_range(1..3), rng.random_range(0..2));
+            match rng.random_range(0..10) {
+                0..3 => _ = cluster.log(node_id).grow(rng.random_range(1..9)),
+                3..5 if cluster.log(node_id).size() > 0 => _ = cluster.log(node_id).sign(),
+                5 => archivers[writer] = backup.archiver(ORIGIN, 0),
+                6 => {
+                    let pieces = backup.pieces(node_id).await;
+                    let lost: Vec<_> =
+                        pieces.iter().filter(|_| rng.random_ratio(1, 5)).map(Piece::name).collect();
+                    backup.archive(ORIGIN).place().delete(&lost).await.unwrap();
+                }
+                _ => cluster.archive(&mut archivers[writer]).await.unwrap(),
+            }
+        }
+        backup.take(ORIGIN, &cluster).await;
+        let whole = cluster.listing().logs.into_iter().filter(|(_, log)| log.size > 0);
+        let whole: Vec<_> = whole.map(|(node_id, log)| (node_id, 0, log.size, log.signed)).collect();
+        assert_eq!(logs(&backup.restore(ORIGIN, &state()).await.0), whole, "seed {seed}");
+    }
+}

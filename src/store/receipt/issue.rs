@@ -1,0 +1,157 @@
+//! Builds and signs a receipt. An [`Issuer`] exists before the read, an [`Unsigned`] receipt after it, and the signature comes
+//! last, because it covers the position of the audit record.
+
+use dancu_domain::date::day_in_viet_nam;
+use dancu_domain::level;
+use dancu_proto::json::word;
+use dancu_proto::registry::{Receipt, ResponseMeta};
+use dancu_sha256::{Sha256, hex};
+use serde_json::json;
+
+use super::content::{AuditPosition, Content, Disclosed};
+use super::disclosure::{self, CLAIM, HASH, SUBJECT};
+use super::statement::{Attestable, Statement, VERIFY};
+use super::{MAX_BYTES, Signer, VERSION, claim};
+
+/// The largest receipt that the releases before receipt version 3 verify.
+const EARLIER_MAX_BYTES: usize = 64 << 10;
+
+/// An upper bound on the size of a JWS without its payload: the header, the signature and the separators.
+const ENVELOPE_BYTES: usize = 256;
+
+/// Why a receipt cannot be issued.
+#[derive(Debug, PartialEq, Eq)]
+pub enum NotIssued {
+    /// At this cluster version, some nodes could not verify a receipt for this method.
+    ClusterVersion { current: u32 },
+    /// The receipt would be too large to verify.
+    TooLarge { max_bytes: usize },
+    /// The system has no randomness for the salts.
+    NoRandomness,
+}
+
+/// Returns the newest receipt version that all nodes of a cluster version can verify.
+///
+/// # Errors
+/// If that version cannot attest the method.
+pub fn version_for(method: &str, cluster_version: u32) -> Result<u32, NotIssued> {
+    match cluster_version {
+        level::STANDING.. => Ok(VERSION),
+        current if method != VERIFY => Err(NotIssued::ClusterVersion { current }),
+        0 => Ok(1),
+        _ => Ok(2),
+    }
+}
+
+/// The parts of a receipt that are known when the request arrives.
+pub struct Issuer {
+    signer: Signer,
+    method: &'static str,
+    agency: String,
+    procedure: String,
+    request_sha256: String,
+}
+
+/// A receipt that lacks only the position of its audit record and its signature.
+pub struct Unsigned {
+    signer: Signer,
+    content: Content,
+    disclosures: Vec<String>,
+}
+
+impl Issuer {
+    /// Begins a receipt for a request whose `receipt` flag has been cleared. The receipt's time is that of `signer`.
+    pub fn new<Q: Attestable>(signer: Signer, request: &Q, agency: &str) -> Self {
+        Self {
+            signer,
+            method: Q::METHOD,
+            agency: agency.to_owned(),
+            procedure: request.context().map(|context| context.procedure_code.clone()).unwrap_or_default(),
+            request_sha256: hex(&Sha256::digest(request.encode_to_vec())),
+        }
+    }
+
+    /// Builds the receipt for a statement.
+    ///
+    /// # Errors
+    /// See [`NotIssued`].
+    pub fn attest(self, statement: Statement<'_>, cluster_version: u32) -> Result<Unsigned, NotIssued> {
+        let Self { signer, method, agency, procedure, request_sha256 } = self;
+        let version = version_for(method, cluster_version)?;
+        let absent = ResponseMeta::default();
+        let meta = statement.meta.unwrap_or(&absent);
+        let caveats = statement.caveats_on(day_in_viet_nam(signer.time_ms));
+        let mut disclosures = Vec::new();
+        let mut disclose = |name: &str, value| {
+            let disclosure = disclosure::salted(name, value).ok_or(NotIssued::NoRandomness)?;
+            disclosures.push(disclosure.text);
+            Ok::<_, NotIssued>(disclosure.hash)
+        };
+        let mut hashes = vec![
+            disclose(SUBJECT, json!(statement.subject))?,
+            disclose("request_sha256", json!(request_sha256))?,
+            disclose("record_revision", json!(meta.record_revision))?,
+        ];
+        let mut verdicts = Vec::new();
+        for (verdict, claimed) in statement.verdicts.iter().zip(statement.claims) {
+            let [attribute, verdict, strength, precision] = claim::words(verdict);
+            let hashes = [disclose(CLAIM, claim::claimed(claimed))?];
+            verdicts.push(Disclosed { attribute, verdict, strength, precision, hashes });
+        }
+        let mut values = Vec::new();
+        for (name, value) in statement.values {
+            hashes.push(disclose(&name, value)?);
+            values.push(name);
+        }
+        // Sorted, so that their order reveals nothing.
+        hashes.sort();
+        let (iss, iat) = Content::registered(version, &signer.cluster_id, signer.time_ms);
+        // Older nodes reject members that they do not know.
+        let since_version_3 = |text: &str| if version >= 3 { text.to_owned() } else { String::new() };
+        let content = Content {
+            version,
+            iss,
+            iat,
+            cluster_id: signer.cluster_id.clone(),
+            node_id: signer.node_id,
+            time_ms: signer.time_ms,
+            agency,
+            procedure,
+            method: since_version_3(method),
+            revision: meta.revision,
+            consistency: claim::consistency(meta.consistency_served),
+            staleness_bound_ms: meta.staleness_bound_ms,
+            standing: since_version_3(word(statement.standing)),
+            other_standing: word(statement.other_standing).to_owned(),
+            result: statement.result.to_owned(),
+            caveats: if version >= 3 { caveats } else { Vec::new() },
+            all_match: statement.all_match,
+            verdicts,
+            values,
+            // The longest position, so that the size check holds for the real one.
+            audit: AuditPosition { node_id: signer.node_id, position: u64::MAX },
+            hashes,
+            hash: HASH.to_owned(),
+        };
+        Unsigned { signer, content, disclosures }.within_size_limit()
+    }
+}
+
+impl Unsigned {
+    fn within_size_limit(self) -> Result<Self, NotIssued> {
+        let max_bytes = if self.content.version >= 3 { MAX_BYTES } else { EARLIER_MAX_BYTES };
+        let payload = (json!(self.content).to_string().len() * 4).div_ceil(3);
+        let disclosures: usize = self.disclosures.iter().map(|text| text.len() + 1).sum();
+        if ENVELOPE_BYTES + payload + disclosures > max_bytes {
+            return Err(NotIssued::TooLarge { max_bytes });
+        }
+        Ok(self)
+    }
+
+    /// Signs the receipt. `position` is the position of the audit record in the node's log.
+    pub fn sign(self, position: u64) -> Receipt {
+        let Self { signer, mut content, disclosures } = self;
+        content.audit.position = position;
+        Receipt { jws: signer.sign(&content), disclosures }
+    }
+}

@@ -1,0 +1,129 @@
+//! Replaces *sealed* values, which earlier releases encrypted one by one, by their plaintext (see `storage::sealing`).
+//!
+//! A generation may hold sealed values if the keyring had a value key when the generation was opened. A cursor then visits each
+//! row of the tables concerned, and writes the row again if it is sealed. Nothing seals values anymore, so none is left behind the
+//! cursor. The cursor is not stored, because a stored one could travel to an earlier release with a snapshot and return
+//! outdated. After a restart, the cursor passes over the finished rows without writing.
+//!
+//! A rewritten row has the same content, so the chain hash, the digest and the caches are unaffected. Each step compacts the rows
+//! that it has rewritten. That frees the space of their sealed versions, and keeps the step's writes from piling up in RocksDB.
+//!
+//! A compaction filter would save some writes. But it cannot report a value that fails to decrypt, it does not show when it has
+//! seen every row, and the Rust binding lets it return only static values.
+
+use std::borrow::Cow;
+
+use dancu_runtime::background::Pace;
+use parking_lot::Mutex;
+use rocksdb::{Direction, IteratorMode, ReadOptions, WriteBatch, WriteOptions};
+
+use super::StateStore;
+use super::generation::Generation;
+use super::tables::Table;
+use crate::storage::encryption::Rewrite;
+use crate::storage::error::StorageError;
+use crate::storage::sealing::Keyring;
+use crate::testing::failpoint::{Failpoint, reached};
+
+/// The number of rows that are rewritten while no log entry can be applied. They take about a millisecond.
+const ROWS_PER_WRITE: usize = if cfg!(any(test, feature = "test-util")) { 7 } else { 256 };
+
+/// The number of such writes in one step. Their records fill about one table file.
+const WRITES_PER_STEP: usize = if cfg!(any(test, feature = "test-util")) { 3 } else { 256 };
+
+/// The table and the key of a row.
+type Cursor = (Table, Vec<u8>);
+
+/// The first row of a generation that may be sealed.
+pub(super) struct Unsealing(Mutex<Option<Cursor>>);
+
+impl Unsealing {
+    /// For a generation that is being opened. The keys of its values must already be in the keyring.
+    pub fn new(keyring: &Keyring) -> Self {
+        Self(Mutex::new(first_row_after(None).filter(|_| keyring.has_value_keys())))
+    }
+
+    /// True if no row has a sealed value, neither now nor after a crash.
+    pub fn is_done(&self) -> bool {
+        self.0.lock().is_none()
+    }
+}
+
+/// The start of the next table that may have sealed values.
+fn first_row_after(done: Option<Table>) -> Option<Cursor> {
+    let next = Table::ALL.into_iter().filter(|table| table.is_sealed() && Some(*table) > done).min();
+    next.map(|table| (table, Vec::new()))
+}
+
+impl StateStore {
+    /// Unseals the next rows of a generation.
+    ///
+    /// # Errors
+    /// `Corrupt` for a value that fails to decrypt, and disk failures. The cursor then stays before that value.
+    pub(super) fn unseal(&self, generation: &Generation, pace: &mut Pace) -> Result<Rewrite, StorageError> {
+        let Some((table, first)) = generation.unsealing.0.lock().clone() else { return Ok(Rewrite::Done) };
+        let (mut next, mut has_written) = (Some((table, first.clone())), false);
+        for _ in 0..WRITES_PER_STEP {
+            let Some(cursor) = next.as_ref().filter(|cursor| cursor.0 == table) else { break };
+            pace.rest_blocking();
+            let rows;
+            (rows, next) = pace.piece(|| self.unseal_from(generation, cursor))?;
+            has_written |= rows > 0;
+        }
+        if has_written {
+            generation.flush()?;
+            reached(Failpoint::RewriteStep);
+            let end = next.as_ref().filter(|cursor| cursor.0 == table).map(|cursor| &cursor.1);
+            generation.db().compact_range_cf(generation.table(table), Some(&first), end);
+        } else if next.is_none() {
+            // A log entry may have replaced a sealed row only in memory so far.
+            generation.flush()?;
+        }
+        *generation.unsealing.0.lock() = next;
+        Ok(Rewrite::Progressed)
+    }
+
+    /// Unseals [`ROWS_PER_WRITE`] rows. Returns how many were sealed, and the next row.
+    fn unseal_from(
+        &self,
+        generation: &Generation,
+        cursor: &Cursor,
+    ) -> Result<(usize, Option<Cursor>), StorageError> {
+        // The first reading waits for the disk, and takes no lock.
+        let (batch, next) = plaintext_rows(generation, cursor)?;
+        if batch.is_empty() {
+            return Ok((0, next));
+        }
+        // The second one is protected from log entries, whose rows it would otherwise overwrite with older ones.
+        let writer = self.0.writer.lock();
+        writer.check()?;
+        let (batch, next) = plaintext_rows(generation, cursor)?;
+        let (rows, mut options) = (batch.len(), WriteOptions::default());
+        options.disable_wal(true);
+        let written = generation.db().write_opt(batch, &options);
+        written.map_err(StorageError::rocks("write to", generation.path()))?;
+        Ok((rows, next))
+    }
+}
+
+/// Reads [`ROWS_PER_WRITE`] rows. Returns the plaintext of the sealed ones, and the next row.
+fn plaintext_rows(
+    generation: &Generation,
+    (table, from): &Cursor,
+) -> Result<(WriteBatch, Option<Cursor>), StorageError> {
+    let (handle, mut batch) = (generation.table(*table), WriteBatch::default());
+    let mut options = ReadOptions::default();
+    options.fill_cache(false);
+    options.set_total_order_seek(true);
+    let rows = generation.db().iterator_cf_opt(handle, options, IteratorMode::From(from, Direction::Forward));
+    for (number, row) in rows.enumerate() {
+        let (key, stored) = row.map_err(StorageError::rocks("read", generation.path()))?;
+        if number == ROWS_PER_WRITE {
+            return Ok((batch, Some((*table, key.into()))));
+        }
+        if let Cow::Owned(plaintext) = generation.decrypted(*table, &key, &stored)? {
+            batch.put_cf(handle, &key, plaintext);
+        }
+    }
+    Ok((batch, first_row_after(Some(*table))))
+}

@@ -1,0 +1,132 @@
+//! Prepares a generation for fast lookups after it has become the live one. It opens the table files, which reads their indexes,
+//! and then loads the index of personal ids (see `id_index`).
+//!
+//! A large database is prepared in the background. Lookups do not wait for that, but take more disk reads until it is done.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{self, JoinHandle};
+
+use dancu_runtime::background::Pace;
+use dancu_runtime::reads;
+use rocksdb::ReadOptions;
+
+use super::generation::{Generation, RawRow};
+use super::tables::{PERSONAL_IDS, Table};
+use crate::storage::error::StorageError;
+
+/// The number of personal ids that one step loads.
+pub(super) const IDS_AT_ONCE: usize = 4096;
+
+/// The number of table files that RocksDB opens by itself when it opens a database.
+const OPENED_BY_ROCKSDB: usize = 16;
+
+/// The preparation of a generation. Dropping it ends the work and releases the generation.
+pub(super) struct WarmUp {
+    /// The number of the generation.
+    pub generation: u64,
+    stop: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+enum Step {
+    /// Open the files of a table that contain this key.
+    Open(Table, Vec<u8>),
+    /// Load personal ids from this key on.
+    Load(Vec<u8>),
+}
+
+impl WarmUp {
+    /// Starts the preparation. A small database is prepared when this returns. A failure only makes lookups slower.
+    pub fn start(generation: &Arc<Generation>, max_open_files: i32) -> Self {
+        let stop = Arc::<AtomicBool>::default();
+        // The last step is the first to be taken.
+        let mut steps = Vec::from_iter(Step::Load(PERSONAL_IDS.to_vec()).take(generation));
+        steps.extend(files_to_open(generation, usize::try_from(max_open_files).unwrap_or(usize::MAX)));
+        // Whether the node or this work finds a damaged file first must not depend on the timing of a real thread.
+        #[cfg(any(test, feature = "test-util"))]
+        while crate::testing::simulated::active()
+            && let Some(step) = steps.pop()
+        {
+            steps.extend(step.take(generation));
+        }
+        let thread = (!steps.is_empty()).then(|| {
+            let (generation, stop) = (generation.clone(), stop.clone());
+            let work = move || take_all(steps, &generation, &stop);
+            let started = thread::Builder::new().name("warm-up".to_owned()).spawn(work);
+            started.inspect_err(|error| tracing::warn!(%error, "cannot start a thread: lookups stay slower"))
+        });
+        Self { generation: generation.number(), stop, thread: thread.and_then(Result::ok) }
+    }
+
+    /// Waits until the work has ended.
+    pub fn wait(&mut self) {
+        // A panic has ended the process.
+        drop(self.thread.take().map(JoinHandle::join));
+    }
+}
+
+impl Drop for WarmUp {
+    fn drop(&mut self) {
+        self.stop.store(true, Ordering::Relaxed);
+        self.wait();
+    }
+}
+
+fn take_all(mut steps: Vec<Step>, generation: &Generation, stop: &AtomicBool) {
+    let mut pace = Pace::default();
+    while let Some(step) = steps.pop() {
+        pace.rest_blocking();
+        if stop.load(Ordering::Relaxed) {
+            return;
+        }
+        steps.extend(pace.piece(|| step.take(generation)));
+    }
+    if generation.id_index.is_full() {
+        tracing::info!(
+            "some personal IDs do not fit into memory: raise storage.block_cache_mb for faster lookups"
+        );
+    } else {
+        tracing::info!("the index of personal IDs is in memory");
+    }
+}
+
+fn files_to_open(generation: &Generation, most: usize) -> Vec<Step> {
+    let files = generation.db().live_files().unwrap_or_default();
+    if files.len() <= OPENED_BY_ROCKSDB || files.len() > most {
+        return Vec::new();
+    }
+    let step = |file: rocksdb::LiveFile| {
+        let table = Table::ALL.into_iter().find(|table| table.name() == file.column_family_name)?;
+        Some(Step::Open(table, file.start_key?))
+    };
+    files.into_iter().filter_map(step).collect()
+}
+
+impl Step {
+    /// Takes this step, and returns the one that follows from it.
+    fn take(self, generation: &Generation) -> Option<Self> {
+        let rows = |table, from: &[u8]| {
+            let mut options = ReadOptions::default();
+            options.fill_cache(false);
+            generation.rows_from(table, from, options)
+        };
+        let next = reads::waiting(|| match self {
+            Self::Open(table, key) => rows(table, &key).next().transpose().map(|_| None),
+            Self::Load(from) => load(generation, rows(Table::Alias, &from)),
+        });
+        next.inspect_err(|error| tracing::warn!(%error, "reading ahead failed: lookups stay slower")).ok()?
+    }
+}
+
+fn load(generation: &Generation, rows: impl Iterator<Item = RawRow>) -> Result<Option<Step>, StorageError> {
+    for (loaded, row) in rows.enumerate() {
+        let (key, value) = row?;
+        let Some(number) = key.strip_prefix(PERSONAL_IDS) else { break };
+        if loaded == IDS_AT_ONCE {
+            return Ok((!generation.id_index.is_full()).then(|| Step::Load(key.into())));
+        }
+        generation.id_index.load(number, &value);
+    }
+    Ok(None)
+}

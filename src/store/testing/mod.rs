@@ -1,0 +1,11 @@
+//! Test hooks inside the product: failpoints, injected bugs, and a simulated network and disk. Production code calls only the hooks
+//! for failpoints and injected bugs. In a production build, those hooks do nothing.
+
+pub mod defect;
+pub mod failpoint;
+#[cfg(any(test, feature = "test-util"))]
+pub mod keyrings;
+#[cfg(any(test, feature = "test-util"))]
+pub mod memory_logs;
+#[cfg(any(test, feature = "test-util"))]
+pub mod simulated;

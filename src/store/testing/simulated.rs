@@ -1,0 +1,224 @@
+//! Simulated replacements for the network, for the duration of the Raft log's disk syncs, and for random numbers. The
+//! simulation tests in `src/node/simulation` use them, and otherwise run the code of a real node. They exist only in unit tests.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::future::poll_fn;
+use std::io;
+use std::path::Path;
+use std::pin::Pin;
+use std::task::{Context, Poll, Waker, ready};
+use std::time::Duration;
+
+use dancu_runtime::machine::Simulation;
+use hyper_util::rt::TokioIo;
+use rand::{Rng, RngExt as _, SeedableRng, TryRng};
+use rand_chacha::ChaCha8Rng;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tonic::transport::server::Connected;
+use tonic::transport::{Channel, Endpoint, Uri};
+
+const SIMULATION: Simulation =
+    Simulation { active, blocks, since_epoch: turmoil::since_epoch, elapsed, connect_lazy };
+
+thread_local! {
+    /// The random number generator of this thread's simulation. Outside a simulation it is seeded by the system.
+    static RANDOM: RefCell<ChaCha8Rng> = RefCell::new(ChaCha8Rng::from_rng(&mut system()));
+    /// Whether blocking work runs inline on this thread even outside a simulation.
+    static INLINE: Cell<bool> = const { Cell::new(false) };
+    /// The active gray failures, by host name.
+    static GRAY_FAULTS: RefCell<BTreeSet<(String, GrayFault)>> = RefCell::default();
+    /// The tasks that are waiting for a gray failure to end.
+    static BLOCKED: RefCell<Vec<Waker>> = RefCell::default();
+}
+
+/// While this guard lives, blocking work on this thread runs inline, so that a seeded test always takes the same steps.
+pub struct Inline;
+
+impl Inline {
+    pub fn begin() -> Self {
+        SIMULATION.install();
+        INLINE.set(true);
+        Self
+    }
+}
+
+impl Drop for Inline {
+    fn drop(&mut self) {
+        INLINE.set(false);
+    }
+}
+
+/// Whether blocking work runs inline.
+pub fn blocks() -> bool {
+    active() || INLINE.get()
+}
+
+#[expect(clippy::disallowed_methods, reason = "a test that is no simulation behaves as a node does")]
+fn system() -> impl Rng {
+    rand::rng()
+}
+
+/// Whether the caller is part of a simulation.
+pub fn active() -> bool {
+    turmoil::in_simulation()
+}
+
+/// The time of this thread's simulation. Outside its hosts, the last time that a host saw.
+pub fn elapsed() -> Option<Duration> {
+    thread_local! {
+        static SEEN: Cell<Option<Duration>> = const { Cell::new(None) };
+    }
+    if let Some(now) = turmoil::sim_elapsed() {
+        SEEN.set(Some(now));
+    }
+    SEEN.get()
+}
+
+/// Installs the simulation, and seeds the random numbers of this thread, including those of the system.
+pub fn seed(seed: u64) {
+    SIMULATION.install();
+    seeded_entropy::seed(seed);
+    RANDOM.set(ChaCha8Rng::seed_from_u64(seed));
+}
+
+/// A gray failure: a fault of a host that does not stop its node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum GrayFault {
+    /// Every fsync of the log hangs.
+    HungDisk,
+    /// Every fsync of the log takes this much longer.
+    SlowDisk(Duration),
+    /// Incoming connections to the peer port deliver no data. Outgoing connections work.
+    Inbound,
+}
+
+/// Starts or ends a gray failure on a host.
+pub fn set_gray_fault(host: &str, gray_fault: GrayFault, is_on: bool) {
+    GRAY_FAULTS.with_borrow_mut(|all| {
+        let one = (host.to_owned(), gray_fault);
+        if is_on { all.insert(one) } else { all.remove(&one) }
+    });
+    BLOCKED.take().into_iter().for_each(Waker::wake);
+}
+
+fn gray_faults(host: &str) -> Vec<GrayFault> {
+    GRAY_FAULTS.with_borrow(|all| {
+        all.iter().filter(|(of, _)| of == host).map(|(_, gray_fault)| *gray_fault).collect()
+    })
+}
+
+/// Pending while the host has this gray failure.
+fn poll_without(host: &str, gray_fault: GrayFault, context: &Context<'_>) -> Poll<()> {
+    if !gray_faults(host).contains(&gray_fault) {
+        return Poll::Ready(());
+    }
+    BLOCKED.with_borrow_mut(|blocked| blocked.push(context.waker().clone()));
+    Poll::Pending
+}
+
+/// Waits for as long as an fsync of the log in this directory takes. A host's data directory is named after the host.
+pub async fn sync(log: &Path) {
+    let host = log.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
+    let delay = |gray_fault| if let GrayFault::SlowDisk(delay) = gray_fault { delay } else { Duration::ZERO };
+    tokio::time::sleep(sync_time() + gray_faults(&host).into_iter().map(delay).sum::<Duration>()).await;
+    poll_fn(|context| poll_without(&host, GrayFault::HungDisk, context)).await;
+}
+
+/// The duration of a disk sync: usually short, sometimes long.
+fn sync_time() -> Duration {
+    let mut random = Random;
+    let slow = random.random_ratio(1, 200);
+    Duration::from_micros(if slow {
+        random.random_range(20_000..400_000)
+    } else {
+        random.random_range(50..3_000)
+    })
+}
+
+/// A connection over the simulated network, and the host whose [`GrayFault::Inbound`] affects it.
+pub struct Stream(turmoil::net::TcpStream, Option<String>);
+
+impl Stream {
+    async fn connect(address: &str) -> io::Result<Self> {
+        turmoil::net::TcpStream::connect(address).await.map(|stream| Self(stream, None))
+    }
+}
+
+/// The incoming connections at a port of this host. `peers_of` names the host if this is its peer port.
+pub fn incoming(port: u16, peers_of: Option<String>) -> impl futures::Stream<Item = io::Result<Stream>> {
+    futures::TryFutureExt::try_flatten_stream(async move {
+        let listener = turmoil::net::TcpListener::bind(("0.0.0.0", port)).await?;
+        Ok(futures::stream::try_unfold((listener, peers_of), |(listener, peers_of)| async move {
+            let (stream, _) = listener.accept().await?;
+            Ok(Some((Stream(stream, peers_of.clone()), (listener, peers_of))))
+        }))
+    })
+}
+
+/// Like [`Endpoint::connect_lazy`].
+pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
+    let connect = |uri: Uri| async move {
+        let address = uri.authority().map(ToString::to_string).unwrap_or_default();
+        Stream::connect(&address).await.map(TokioIo::new)
+    };
+    endpoint.connect_with_connector_lazy(tower::service_fn(connect))
+}
+
+impl Connected for Stream {
+    type ConnectInfo = ();
+
+    fn connect_info(&self) {}
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if let Some(host) = &self.1 {
+            ready!(poll_without(host, GrayFault::Inbound, context));
+        }
+        Pin::new(&mut self.0).poll_read(context, buffer)
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.0).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_shutdown(context)
+    }
+}
+
+/// The random number generator of this thread.
+pub struct Random;
+
+impl TryRng for Random {
+    type Error = Infallible;
+
+    fn try_next_u32(&mut self) -> Result<u32, Infallible> {
+        Ok(RANDOM.with_borrow_mut(Rng::next_u32))
+    }
+
+    fn try_next_u64(&mut self) -> Result<u64, Infallible> {
+        Ok(RANDOM.with_borrow_mut(Rng::next_u64))
+    }
+
+    fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
+        RANDOM.with_borrow_mut(|random| random.fill_bytes(bytes));
+        Ok(())
+    }
+}
