@@ -2,7 +2,7 @@
 //!
 //! The new cluster skips ahead, so that no revision or uid is ever reused. For example, suppose that the old cluster reached
 //! revision 105, but only the changes up to revision 100 survived. Revisions 101 to 105 are lost. The command names a far higher
-//! number, which the recovering node has derived from the time (`raft::recovery::numbering`). The new cluster's revisions and uids
+//! number, which the recovering node has derived from the time (`tasks::recovery::numbering`). The new cluster's revisions and uids
 //! both start after that number.
 //!
 //! The lost changes may have revoked an agency's access, for example by withdrawing a consent or suspending the agency. Losing

@@ -25,7 +25,7 @@ const CONTRADICTED: &str = "the leader's log contradicts what this node has appl
 
 /// True if the entry `stated` in a leader's log proves that this log does not contain `applied`. Terms never decrease along a
 /// log, and neither do leader ids within a term (openraft allows several successive leaders in one term).
-pub(super) fn contradicts(applied: &LogId, stated: &LogId) -> bool {
+pub(crate) fn contradicts(applied: &LogId, stated: &LogId) -> bool {
     let leadership = |id: &LogId| (id.term, id.leader_id);
     let (ours, theirs) = (leadership(applied), leadership(stated));
     match stated.index.cmp(&applied.index) {

@@ -41,27 +41,14 @@
 //! | `history` | checking that the leader's log is consistent with the entries applied here |
 //! | `readiness` | readiness and liveness probes |
 //! | `presence` | logging when a node stops responding to the leader, and when it is back |
-//! | `disk_space` | disk usage and free space |
-//! | `encryption` | the background task that rewrites files with the active data key |
-//! | `scrub` | a slow background scan for corrupt table files |
 //! | `contact` | how a node learns that it was removed |
 //! | `address_change` | changing the address of a member |
 //! | `proposer` | the leader's write queue, and computing the changes that each write makes |
 //! | `clocks` | the timestamps of entries |
 //! | `timers` | heartbeats and elections, adapted to measured round-trip times |
 //! | `stall` | detecting a node that runs but makes no progress; replacing a stalled leader |
-//! | `retention` | proposing the deletion of old record versions |
 //! | `trimming` | when to take a snapshot, and how much of the log to purge |
 //! | `catching_up` | tracking lagging nodes, for which the log is retained |
-//! | `audit_sync` | checkpoints and copies of the audit logs |
-//! | `write_log` | the audit log of applied writes: its copies, checkpoints and retention |
-//! | `audit_copies` | the audit logs of former members: passing them to new central nodes, and their lost parts |
-//! | `receipts` | the key with which this node signs receipts for verification results |
-//! | `certificates` | the expiry of this node's certificates |
-//! | `archiving` | writing backups |
-//! | `restoration` | creating the first node of a cluster from a backup |
-//! | `recovery` | continuing after the permanent loss of quorum |
-//! | `fencing` | making the voters of the lost cluster stop serving |
 //! | `admin` | forming a cluster and changing its membership |
 //! | `levels` | raising the cluster version |
 //! | `voter_change` | completing an interrupted change of voters |
@@ -88,31 +75,23 @@ mod address_change;
 mod admin;
 mod age;
 mod agreement;
-mod archiving;
-mod audit_copies;
-mod audit_sync;
 mod barrier;
 mod catching_up;
-mod certificates;
 mod clocks;
 mod contact;
 mod context;
 mod convert;
-mod diagnostics;
-mod disk_space;
-mod encryption;
-mod error;
+pub(crate) mod error;
 mod fault;
-mod fencing;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
-mod history;
+pub(crate) mod history;
 mod identify;
-mod leader;
+pub(crate) mod leader;
 mod leadership;
 mod levels;
 mod log_storage;
-mod node;
+pub(crate) mod node;
 mod observer;
 pub mod peer;
 mod peer_incarnations;
@@ -122,12 +101,7 @@ mod quorum_read;
 mod read;
 mod read_index;
 mod readiness;
-mod receipts;
-pub mod recovery;
-mod replica;
-pub mod restoration;
-mod retention;
-mod scrub;
+pub(crate) mod replica;
 #[cfg(test)]
 mod seeded_runtime;
 mod stall;
@@ -136,12 +110,12 @@ mod status;
 #[cfg(test)]
 mod storage_suite;
 pub(crate) mod stores;
-mod timers;
+pub(crate) mod timers;
 mod trimming;
 mod types;
 mod voter_change;
-pub(crate) mod write_log;
 
+pub use crate::tasks::{recovery, restoration};
 /// The types reachable from a [`Reading`]. Services read the state only through this module, which decides when a read is safe.
 pub use dancu_store::storage::state::{
     AppliedMark, AsOf, AsOfError, ChangeScan, FirstRevision, NameCursor, ReadError, Resolved, ScanLimit,

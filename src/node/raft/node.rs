@@ -28,12 +28,13 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tonic::transport::server::TcpIncoming;
 
-use crate::raft::disk_space::DiskMonitor;
 use crate::raft::error::Error;
+use crate::raft::leader;
 use crate::raft::peer::server;
 use crate::raft::read::{ReadMode, Reading};
 use crate::raft::replica::Replica;
-use crate::raft::{audit_copies, audit_sync, leader, restoration};
+use crate::tasks::disk_space::DiskMonitor;
+use crate::tasks::{audit_copies, audit_sync, restoration};
 use dancu_store::audit::Audit;
 use dancu_store::receipt::{KeySet, Keyring};
 use dancu_store::storage::data_dir::{DataDir, Identity};
@@ -87,13 +88,13 @@ pub struct About {
 
 /// One node of a cluster.
 pub struct Node {
-    pub(super) config: NodeConfig,
+    pub(crate) config: NodeConfig,
     member: Member,
     metrics: Arc<Metrics>,
     /// The TLS identity for peers; `None` without TLS.
-    pub(super) tls: Option<Arc<Tls>>,
+    pub(crate) tls: Option<Arc<Tls>>,
     /// The TLS identity for clients, set when the node starts serving them.
-    pub(super) client_tls: OnceLock<Arc<Tls>>,
+    pub(crate) client_tls: OnceLock<Arc<Tls>>,
     dir: tokio::sync::Mutex<DataDir>,
     pub(super) disk_usage: Arc<DiskMonitor>,
     replica: OnceLock<Arc<Replica>>,

@@ -95,7 +95,7 @@ impl Replica {
         Reading { state: self.state.clone(), at, served, staleness_bound_ms, fault: self.fault.clone() }
     }
 
-    pub(super) async fn pass(&self, deadline: Instant) -> Result<(), Error> {
+    pub(crate) async fn pass(&self, deadline: Instant) -> Result<(), Error> {
         if self.barrier.pass(deadline).await {
             return Ok(());
         }

@@ -17,14 +17,12 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::raft::agreement::Agreement;
-use crate::raft::archiving::{self, Archiving};
 use crate::raft::barrier::Barrier;
 use crate::raft::catching_up::CatchingUp;
 use crate::raft::contact::{self, Contact};
 use crate::raft::context::{Context, Parts};
 use crate::raft::error::{Error, ProposeError};
 use crate::raft::fault::{self, Fault};
-use crate::raft::fencing::{self, ContactTime};
 use crate::raft::history::ReceivedCommit;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::levels::{self, Levels};
@@ -43,10 +41,10 @@ use crate::raft::stall::Stalls;
 use crate::raft::state_machine::StateMachine;
 use crate::raft::timers::Timers;
 use crate::raft::types::Raft;
-use crate::raft::{
-    age, audit_sync, encryption, identify, leader, receipts, retention, scrub, status, stores, trimming,
-    voter_change,
-};
+use crate::raft::{age, identify, leader, status, stores, trimming, voter_change};
+use crate::tasks::archiving::{self, Archiving};
+use crate::tasks::fencing::{self, ContactTime};
+use crate::tasks::{audit_sync, encryption, receipts, retention, scrub};
 use dancu_store::audit::Audit;
 use dancu_store::receipt::Keyring;
 use dancu_store::storage::data_dir::Identity;

@@ -18,7 +18,8 @@ use crate::raft::error::Error;
 use crate::raft::node::Node;
 use crate::raft::replica::Replica;
 use crate::raft::types::LogId;
-use crate::raft::{age, encryption, leader};
+use crate::raft::{age, leader};
+use crate::tasks::encryption;
 
 /// Timeout for trying a new connection to a member. It equals that of the status request, which runs at the same time.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(500);

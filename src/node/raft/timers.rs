@@ -293,7 +293,7 @@ fn quorum_round_trip(voters: usize, round_trips: &[Duration]) -> Duration {
 }
 
 /// This thread's random number generator, which a simulation seeds.
-pub(super) fn random() -> impl rand::Rng {
+pub(crate) fn random() -> impl rand::Rng {
     <TypeConfig as RaftTypeConfig>::AsyncRuntime::thread_rng()
 }
 

@@ -175,6 +175,9 @@ fn log_filters_follow_modules_that_moved() {
         ("dancu_node::storage=debug", "dancu_store::storage::log", true),
         ("dancu_node::storage=debug", "dancu_store::audit", false),
         ("dancu_node=debug", "dancu_store::backup", true),
+        ("dancu::raft=debug", "dancu_node::tasks::scrub", true),
+        ("dancu_node::raft::scrub=debug", "dancu_node::tasks::scrub", true),
+        ("dancu::raft::peer=debug", "dancu_node::tasks::scrub", false),
         ("dancu_store=warn,dancu_node=debug", "dancu_store::backup", false),
     ] {
         assert_eq!(enables(modules, target), expected, "{modules} {target}");

@@ -85,15 +85,16 @@ impl LogConfig {
 
 /// The log targets that a filter's target also means. The `dancu` crate re-exports whole crates (`dancu::cli` is `dancu_cli`) and
 /// the modules of three more (`dancu::raft` is `dancu_node::raft`), while a log line carries the path of its definition. Filters
-/// written for release 0.4.0 expect the modules of `dancu_store` in `dancu_node`.
+/// written for release 0.4.0 expect the modules of `dancu_store` in `dancu_node`, and those of `tasks` in `raft`.
 fn in_crates(target: &str) -> Vec<String> {
-    let prefixes = ["dancu_", "dancu_node::", "dancu_runtime::", "dancu_store::"];
-    match target.split_once("::") {
-        Some(("dancu", path)) => prefixes.map(|prefix| format!("{prefix}{path}")).into(),
-        Some(("dancu_node", path)) => vec![format!("dancu_store::{path}")],
-        None if target == "dancu_node" => vec!["dancu_store".to_owned()],
-        _ => Vec::new(),
-    }
+    let (prefixes, path): (&[&str], _) = match target.split_once("::") {
+        Some(("dancu", path)) => (&["dancu_", "dancu_node::", "dancu_runtime::", "dancu_store::"], path),
+        Some(("dancu_node", path)) => (&["dancu_store::"], path),
+        None if target == "dancu_node" => (&["dancu_store"], ""),
+        _ => return Vec::new(),
+    };
+    let task = path.strip_prefix("raft").map(|task| format!("dancu_node::tasks{task}"));
+    prefixes.iter().map(|prefix| format!("{prefix}{path}")).chain(task).collect()
 }
 
 impl RaftConfig {

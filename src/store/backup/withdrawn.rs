@@ -323,7 +323,7 @@ impl Since {
             proposed_at_ms: self.time_ms.max(applied.time_ms).saturating_add(1),
             request_window_ms: 0,
             commands,
-            // The cluster version of the new cluster that starts from this state. See `raft::recovery`.
+            // The cluster version of the new cluster that starts from this state. See `tasks::recovery`.
             level: HIGHEST,
             raised_by: env!("CARGO_PKG_VERSION").to_owned(),
         };

@@ -4,10 +4,11 @@ use super::source::Source;
 
 /// For each module of `dancu-node` and `dancu-store`, the modules of its crate that it may use besides itself and `testing`. A
 /// module that is not listed is an error.
-const MAY_USE: [(&str, &[&str]); 10] = [
+const MAY_USE: [(&str, &[&str]); 11] = [
     ("build", &[]),
     ("lib", &[]),
-    ("service", &["raft"]),
+    ("service", &["tasks", "raft"]),
+    ("tasks", &["raft"]),
     ("raft", &[]),
     ("simulation", &["service", "raft"]),
     ("backup", &["audit", "storage"]),
@@ -17,6 +18,9 @@ const MAY_USE: [(&str, &[&str]); 10] = [
     // Fixtures and fuzz targets reach into most modules. Nodes are built without them.
     ("testing", &["service", "raft", "backup", "audit", "storage"]),
 ];
+
+/// The files of `raft` that may use `tasks`: they assemble a node, report its status and serve its peers.
+const HOSTS_OF_TASKS: [&str; 5] = ["mod.rs", "node.rs", "peer/server.rs", "replica.rs", "status.rs"];
 
 /// Crates that only one module may use, so that replacing them affects only that module.
 const OWNED: [(&str, &str); 5] = [
@@ -40,9 +44,12 @@ pub fn direction(source: &Source) -> Vec<String> {
             source.path
         )];
     };
+    let hosts_tasks =
+        source.path.strip_prefix("src/node/raft/").is_some_and(|it| HOSTS_OF_TASKS.contains(&it));
     let mut complaints: Vec<String> = uses(&source.code, "crate")
         .into_iter()
         .filter(|used| used != top && !allowed.contains(&used.as_str()) && used != "testing")
+        .filter(|used| !(hosts_tasks && used == "tasks"))
         // Macros and types at the crate root are not modules.
         .filter(|used| MAY_USE.iter().any(|(folder, _)| folder == used))
         .map(|used| format!("{}: {top} must not use {used}", source.path))
@@ -141,6 +148,8 @@ fn forbidden_use_is_found() {
         bad("src/store/storage/log.rs", "use crate::{proto::store, raft::{Node, service}, service};"),
         2
     );
+    assert_eq!(bad("src/node/raft/barrier.rs", "use crate::tasks::scrub;"), 1);
+    assert_eq!(bad("src/node/raft/replica.rs", "use crate::tasks::scrub;"), 0);
     assert_eq!(bad("src/node/helpers/mod.rs", ""), 1);
     assert_eq!(
         bad(

@@ -39,6 +39,7 @@ use self::acknowledging::{DrainOnDrop, PendingAppends, with_commit};
 use crate::raft::convert::{self, Malformed};
 use crate::raft::error::Error;
 use crate::raft::identify::Admitted;
+use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::peer::append::{Reader, Refusals};
 use crate::raft::peer::channel::MAX_MESSAGE_BYTES;
@@ -46,7 +47,7 @@ use crate::raft::peer::progress::Progress;
 use crate::raft::peer::{auth, snapshot};
 use crate::raft::replica::Replica;
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
-use crate::raft::{audit_copies, audit_sync, leader};
+use crate::tasks::{audit_copies, audit_sync};
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::state::{Incoming, Snapshot};
 

@@ -14,7 +14,7 @@ use serde_json::json;
 use super::audit::{asked, key};
 use super::licensed::{agency, narrow};
 use super::*;
-use crate::raft::write_log;
+use crate::tasks::write_log;
 use dancu_store::audit::checkpoint::{is_signed, root};
 use dancu_store::audit::verify::Check;
 use dancu_store::audit::{merkle, record};

@@ -18,7 +18,7 @@
 //!
 //! The simulated nodes run the production [`Archiver`] and everything that it calls. This module checks a restore by reading the
 //! objects, without building a database. The parent module has tests that restore into a real database. The checker in
-//! `raft::restoration::tests::sequences` covers what must hold across several restores.
+//! `tasks::restoration::tests::sequences` covers what must hold across several restores.
 //!
 //! [`Archiver`]: crate::backup::Archiver
 

@@ -1,5 +1,5 @@
 //! A simulated cluster, and a simulated node that archives its log. The node drives the real [`Archiver`] as a production node
-//! does (see `raft::archiving`), but its log is in memory.
+//! does (see `tasks::archiving`), but its log is in memory.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -133,7 +133,7 @@ fn kill_at_every_step(origin: &Path, points: &[Failpoint]) -> u32 {
         for pass in 1.. {
             fs::remove_dir_all(&data).unwrap();
             copy(origin, &data);
-            if ends_before("raft::encryption::tests::rewrites_a_folder", (FOLDER, &data), *point, pass) {
+            if ends_before("tasks::encryption::tests::rewrites_a_folder", (FOLDER, &data), *point, pass) {
                 assert!(pass > 1, "{point:?} is never reached");
                 break;
             }

@@ -15,10 +15,10 @@ use dancu_proto::{WRITE_LOG, WRITE_LOG_NAME};
 use dancu_runtime::machine::{self, now_ms};
 use tokio::time::Instant;
 
-use crate::raft::audit_sync::commit;
 use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::replica::Replica;
+use crate::tasks::audit_sync::commit;
 use dancu_store::audit::writes::start_after_retention;
 use dancu_store::audit::{self, Audit};
 use dancu_store::storage::state::WriteRecords;

@@ -17,8 +17,8 @@ use dancu_runtime::config::NodeConfig;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::raft::audit_sync;
 use crate::raft::replica::{Replica, upgrade_after};
+use crate::tasks::audit_sync;
 use dancu_store::storage::encryption::{self, Rewrite, Survey};
 use dancu_store::storage::error::StorageError;
 

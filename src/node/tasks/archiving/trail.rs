@@ -15,8 +15,9 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 use super::Archiving;
+use crate::raft::leader;
 use crate::raft::replica::{Replica, upgrade_after};
-use crate::raft::{audit_copies, leader};
+use crate::tasks::audit_copies;
 use dancu_store::backup::trail::{LogState, Logs, Manifest, TrailArchiver};
 use dancu_store::backup::{Archive, BackupError};
 

@@ -129,7 +129,7 @@ async fn restore_killed_at_any_point_succeeds_when_repeated() {
         for doublings in 0.. {
             let pass = 1 << doublings;
             let at = format!("{point:?}:{pass}");
-            let test = "raft::restoration::tests::restores_a_folder";
+            let test = "tasks::restoration::tests::restores_a_folder";
             let whole = ends_before(test, (FOLDER, dir.path()), point, pass);
             if !whole {
                 kills += 1;

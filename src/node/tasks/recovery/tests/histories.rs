@@ -6,8 +6,8 @@ use dancu_proto::store::LogId;
 use proptest::prelude::*;
 
 use crate::raft::history::contradicts;
-use crate::raft::recovery::joining::is_part_of;
-use crate::raft::recovery::plan::{Fate, Found, KnownMember, Place, plan};
+use crate::tasks::recovery::joining::is_part_of;
+use crate::tasks::recovery::plan::{Fate, Found, KnownMember, Place, plan};
 
 /// Nodes 1 to 3 vote, the others do not.
 const VOTERS: usize = 3;

@@ -97,7 +97,8 @@ async fn recovery_killed_at_any_point_succeeds_when_repeated() {
         for pass in 1.. {
             let data = dir.path().join(format!("{}-{pass}", point.name()));
             assert!(Process::new("cp").arg("-r").args([&left, &data]).status().unwrap().success());
-            let ended = ends_before("raft::recovery::tests::recovers_a_folder", (FOLDER, &data), point, pass);
+            let ended =
+                ends_before("tasks::recovery::tests::recovers_a_folder", (FOLDER, &data), point, pass);
             let config = config(&data);
             let again = apply(&config, described(&config, ME), Vec::new()).await;
             if ended {
@@ -191,7 +192,7 @@ fn join_killed_at_any_point_succeeds_when_repeated() {
             let data = dir.path().join(format!("{}-{pass}", point.name()));
             left_behind(&data);
             let ended =
-                ends_before("raft::recovery::tests::joins_with_a_folder", (JOINER, &data), point, pass);
+                ends_before("tasks::recovery::tests::joins_with_a_folder", (JOINER, &data), point, pass);
             kills += u32::from(!ended);
             assert_eq!(joined(&data, &ended_at(2)).unwrap().identity.cluster_id, "new", "{point:?}:{pass}");
             let found = look(&config(&data)).unwrap();

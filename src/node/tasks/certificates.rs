@@ -69,7 +69,7 @@ impl Node {
     }
 
     /// The expiry times of each listener's certificate, CAs and revocation lists, and the problems with its files.
-    pub(super) fn certificates(&self) -> Vec<CertificateStatus> {
+    pub(crate) fn certificates(&self) -> Vec<CertificateStatus> {
         let shown = [(TrustDomain::Clients, self.client_tls.get()), (TrustDomain::Peers, self.tls.as_ref())];
         let status = |(circle, tls): (TrustDomain, Option<&Arc<Tls>>)| {
             Some(listener_status(&self.config, circle, tls?))

@@ -25,8 +25,8 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::metrics::Metrics;
 use serde::{Deserialize, Serialize};
 
-use crate::raft::recovery::{self, HighWater, Recovered};
 use crate::raft::stores::StoreOpener;
+use crate::tasks::recovery::{self, HighWater, Recovered};
 use dancu_store::audit::Owner;
 use dancu_store::audit::archive::Archive as Copies;
 use dancu_store::backup::trail::{ClusterLogs, LaterWrites};

@@ -32,9 +32,10 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use crate::raft::error::Error;
+use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::replica::{Replica, upgrade_after};
-use crate::raft::{audit_copies, leader, write_log};
+use crate::tasks::{audit_copies, write_log};
 use dancu_store::audit::log::frame;
 use dancu_store::audit::{self, Audit, AuditError};
 use dancu_store::receipt::Keyring;
@@ -284,7 +285,7 @@ impl Node {
     ///
     /// # Errors
     /// As [`Node::fetch_audit`] and [`Replica::write`].
-    pub(super) async fn write_log_checkpoint(&self, deadline: Instant) -> Result<Option<Checkpoint>, Error> {
+    pub(crate) async fn write_log_checkpoint(&self, deadline: Instant) -> Result<Option<Checkpoint>, Error> {
         let (replica, audit) = self.central_audit()?;
         write_log::catch_up(replica, audit, deadline.min(Instant::now() + FETCH_TIMEOUT)).await;
         write_log::checkpoint(replica, audit, deadline).await

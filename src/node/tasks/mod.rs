@@ -1,0 +1,34 @@
+//! The work that a node does besides consensus: backups, recovery and housekeeping. A task uses Raft as any caller does, through
+//! `Replica`. Of `raft`, only the files that assemble a node, report its status and serve its peers may use this module.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `archiving` | writing backups |
+//! | `restoration` | creating the first node of a cluster from a backup |
+//! | `recovery` | continuing after the permanent loss of quorum |
+//! | `fencing` | making the voters of the lost cluster stop serving |
+//! | `audit_sync` | checkpoints and copies of the audit logs |
+//! | `write_log` | the audit log of applied writes: its copies, checkpoints and retention |
+//! | `audit_copies` | the audit logs of former members: passing them to new central nodes, and their lost parts |
+//! | `receipts` | the key with which this node signs receipts for verification results |
+//! | `retention` | proposing the deletion of old record versions |
+//! | `encryption` | rewriting files with the active data key |
+//! | `scrub` | a slow scan for corrupt table files |
+//! | `disk_space` | disk usage and free space |
+//! | `certificates` | the expiry of this node's certificates |
+//! | `diagnostics` | what a node contributes to a support bundle |
+
+pub(crate) mod archiving;
+pub(crate) mod audit_copies;
+pub(crate) mod audit_sync;
+mod certificates;
+mod diagnostics;
+pub(crate) mod disk_space;
+pub(crate) mod encryption;
+pub(crate) mod fencing;
+pub(crate) mod receipts;
+pub mod recovery;
+pub mod restoration;
+pub(crate) mod retention;
+pub(crate) mod scrub;
+pub(crate) mod write_log;
