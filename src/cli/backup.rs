@@ -184,6 +184,7 @@ fn key(file: &Path, output: &Output) -> Result<ExitCode, Failure> {
     );
     let made = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file);
     let written = made.and_then(|mut made| made.write_all(text.as_bytes()).and_then(|()| made.sync_all()));
+    let written = written.and_then(|()| dancu_files::sync_directory(dancu_files::parent_of(file)));
     written.map_err(|error| file_failure("write", file, &error))?;
     output.result(
         || json!({ "private_key_file": file, "public_key": public }),

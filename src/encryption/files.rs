@@ -4,8 +4,10 @@ use std::fmt;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
+
+use dancu_files::{Replacement, temporary_name};
 
 use crate::file::File;
 use crate::format::{Form, HEADER, HEADER_LEN, Header, KEY_LEN, KeyId, Keys};
@@ -138,17 +140,10 @@ impl Files {
         between: impl FnMut() -> io::Result<()>,
     ) -> io::Result<()> {
         let path = path.as_ref();
-        let mut tmp = PathBuf::from(path);
-        tmp.as_mut_os_string().push(".tmp");
-        let from = self.open(path)?;
-        let copied = self.create(&tmp).and_then(|to| copy(&from, &to, len.min(from.len()?), between));
-        if let Err(error) = copied.and_then(|()| fs::rename(&tmp, path)) {
-            // The first error is the one to report.
-            let _ = fs::remove_file(&tmp);
-            return Err(error);
-        }
-        let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-        fs::File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
+        let (from, tmp) = (self.open(path)?, temporary_name(path));
+        let replacement = Replacement::named(path, &tmp, 0o600)?;
+        copy(&from, &self.create(&tmp)?, len.min(from.len()?), between)?;
+        replacement.commit()
     }
 
     /// An environment in which RocksDB encrypts and decrypts all its files with these keys. It does not support memory-mapped
@@ -221,6 +216,5 @@ fn copy(from: &File, to: &File, len: u64, mut between: impl FnMut() -> io::Resul
         to.sync_data()?;
         between()?;
     }
-    to.raw().set_modified(from.raw().metadata()?.modified()?)?;
-    to.sync_all()
+    to.raw().set_modified(from.raw().metadata()?.modified()?)
 }

@@ -25,7 +25,7 @@
 //! # Deliberately absent
 //! - Authentication. The checksums of the content detect accidental damage, but an attacker who can write to the disk can alter a
 //!   file undetected. Damage that obliterates the magic makes a file look like plaintext, which those checksums also reject.
-//! - Key management, which is in the module `storage::sealing` of `dancu-store`. This crate depends on no other dancu crate.
+//! - Key management, which is in the module `storage::sealing` of `dancu-store`. Of dancu's crates, this one uses only `dancu-files`.
 
 mod file;
 mod files;

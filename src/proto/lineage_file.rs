@@ -5,11 +5,10 @@
 //! crate can define methods on `Lineage`, and this crate must not depend on the storage code. The file has three parts: the
 //! format number 1, a big-endian CRC-32 of the other two parts, and the protobuf message.
 
-use std::fs::{self, File};
-use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
+use dancu_files::{Replacement, temporary_name};
 use prost::Message as _;
 
 use crate::store::Lineage;
@@ -57,15 +56,9 @@ impl Lineage {
     /// If a file system operation fails.
     #[deprecated(note = "use dancu::storage::lineage::write")]
     pub fn write(&self, data: &Path) -> Result<(), LineageFileError> {
-        let (path, temporary) = (data.join("lineage"), data.join("lineage.tmp"));
-        let write = || {
-            let mut file =
-                File::options().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-            file.write_all(&framed(&self.encode_to_vec()))?;
-            file.sync_all()?;
-            fs::rename(&temporary, &path)?;
-            File::open(data)?.sync_all()
-        };
-        write().map_err(|source| LineageFileError { action: "write", path, source })
+        let path = data.join("lineage");
+        Replacement::named(&path, &temporary_name(&path), 0o600)
+            .and_then(|file| file.write(&framed(&self.encode_to_vec())))
+            .map_err(|source| LineageFileError { action: "write", path, source })
     }
 }

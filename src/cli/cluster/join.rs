@@ -3,17 +3,17 @@
 //!
 //! The configuration file is written last. If it exists, the setup is complete, and the command only starts the node.
 
-use std::fs;
-use std::io::{self, Write as _};
 use std::net::SocketAddr;
-use std::os::unix::fs::{MetadataExt as _, chown};
+use std::os::unix::fs::{MetadataExt as _, chown, fchown};
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::sync::Arc;
+use std::{fs, io};
 
 use axum::Router;
 use axum::http::StatusCode;
 use axum::routing::get;
+use dancu_files::Replacement;
 use dancu_runtime::config::{Environment, NodeConfig, Role, sample};
 use dancu_runtime::http::serve_routes;
 use dancu_runtime::tls::authority::KeyRequest;
@@ -209,20 +209,17 @@ impl Setup {
     fn write(&self, path: &Path, text: &str) -> Result<(), Failure> {
         let write = || {
             let directory = path.parent().ok_or(io::ErrorKind::InvalidInput)?;
-            fs::create_dir_all(directory)?;
-            let mut file = tempfile::NamedTempFile::new_in(directory)?;
-            file.write_all(text.as_bytes())?;
+            dancu_files::create_directory(directory, 0o777)?;
+            let file = Replacement::new(path)?;
             let owner = self.config.data_dir.ancestors().find_map(|one| fs::metadata(one).ok());
             if let Some(owner) = owner.filter(|_| rustix::process::geteuid().is_root()) {
-                let give = |path: &Path| chown(path, Some(owner.uid()), Some(owner.gid()));
-                give(file.path())?;
+                let (user, group) = (Some(owner.uid()), Some(owner.gid()));
+                fchown(file.file(), user, group)?;
                 if self.directories().any(|own| own == directory) {
-                    give(directory)?;
+                    chown(directory, user, group)?;
                 }
             }
-            file.as_file().sync_all()?;
-            file.persist(path)?;
-            fs::File::open(directory)?.sync_all()
+            file.write(text.as_bytes())
         };
         write().map_err(|error: io::Error| file_failure("write", path, &error))
     }

@@ -59,7 +59,7 @@ impl Parked {
     /// If the directory is not writable.
     pub fn release(&self, uid: u64) -> Result<bool, Failure> {
         let (_lock, parked) = (lock_blocking(&self.0)?, self.path(uid, PARKED));
-        match fs::rename(&parked, self.path(uid, RELEASED)) {
+        match dancu_files::rename(&parked, &self.path(uid, RELEASED)) {
             Ok(()) => Ok(true),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
             Err(error) => Err(file_failure("release", &parked, &error)),
@@ -175,7 +175,8 @@ mod tests {
         assert!(parked.hold(7, &event(1)).unwrap() && parked.hold(7, &event(3)).unwrap());
         parked.park(7).unwrap();
         assert!(parked.released().unwrap().is_empty());
-        assert!(parked.release(7).unwrap() && !parked.release(7).unwrap());
+        let release = || assert!(parked.release(7).unwrap() && !parked.release(7).unwrap());
+        assert_eq!(dancu_files::testing::unsynced_by(folder.path(), release), [].into());
         assert_eq!(parked.released().unwrap(), [released(3)]);
         assert!(parked.all().unwrap().is_empty());
         parked.sent(&[8].into()).unwrap();

@@ -4,18 +4,15 @@
 //! [`dancu_runtime::background`]). The exception is a file of new Raft log entries, which is urgent and is synced only at the
 //! end. Syncing each megabyte would limit log archiving to 20 MB per second on a disk that needs 50 ms per sync.
 
-use std::fs::{self, Permissions};
+use std::fs;
 use std::io::{self, Write};
 use std::mem;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use dancu_files::{Replacement, create_directory, parent_of};
 use dancu_runtime::background::{Pace, SYNC_EVERY};
 use dancu_runtime::machine;
-use tempfile::{Builder, NamedTempFile};
-
-use crate::storage::files::fsync_dir;
 
 /// The usual mode for new files, which the umask then restricts.
 const MODE: u32 = 0o666;
@@ -27,7 +24,7 @@ const ABANDONED: Duration = Duration::from_hours(24);
 pub(super) struct NewFile {
     path: PathBuf,
     /// Created by the first write.
-    file: Option<NamedTempFile>,
+    file: Option<Replacement>,
 }
 
 impl NewFile {
@@ -48,12 +45,12 @@ impl NewFile {
     pub async fn put(&mut self, bytes: Vec<u8>, pace: &mut Pace) -> io::Result<()> {
         let (path, file, mut own_pace) = (self.path.clone(), self.file.take(), mem::take(pace));
         let written = machine::blocking(move || {
-            let mut file = file.map_or_else(|| create(&path), Ok)?;
+            let file = file.map_or_else(|| create(&path), Ok)?;
             for piece in bytes.chunks(SYNC_EVERY) {
                 own_pace.rest_blocking();
-                own_pace.piece(|| file.write_all(piece))?;
+                own_pace.piece(|| file.file().write_all(piece))?;
                 if !own_pace.is_urgent() {
-                    file.as_file().sync_data()?;
+                    file.file().sync_data()?;
                 }
             }
             io::Result::Ok((file, own_pace))
@@ -68,25 +65,16 @@ impl NewFile {
     /// # Errors
     /// Disk failures. Also fails if nothing was written.
     pub async fn end(&mut self) -> io::Result<()> {
-        let (path, file) = (self.path.clone(), self.file.take());
-        machine::blocking(move || {
-            let file = file.ok_or_else(|| io::Error::other("nothing was written"))?;
-            file.as_file().sync_all()?;
-            file.persist(&path)?;
-            Ok(fsync_dir(parent(&path)?)?)
-        })
-        .await?
+        let file = self.file.take().ok_or_else(|| io::Error::other("nothing was written"))?;
+        machine::blocking(move || file.commit()).await?
     }
 }
 
 /// Creates a temporary file next to `path`. Its name ends with `#` and digits, so [`object_store::local::LocalFileSystem`] does
 /// not list it.
-fn create(path: &Path) -> io::Result<NamedTempFile> {
-    let folder = parent(path)?;
-    if !folder.is_dir() {
-        fs::create_dir_all(folder)?;
-        fsync_dir(parent(folder)?)?;
-    }
+fn create(path: &Path) -> io::Result<Replacement> {
+    let folder = parent_of(path);
+    create_directory(folder, 0o777)?;
     for left in abandoned(folder)? {
         // Another node may have removed it already.
         if let Err(error) = fs::remove_file(&left) {
@@ -96,8 +84,7 @@ fn create(path: &Path) -> io::Result<NamedTempFile> {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     #[expect(clippy::disallowed_methods, reason = "names a file beside those of other nodes")]
     let name = format!("{name}#{}", uuid::Uuid::new_v4().as_u128());
-    let permissions = Permissions::from_mode(MODE);
-    Builder::new().prefix(&name).rand_bytes(0).permissions(permissions).tempfile_in(folder)
+    Replacement::named(path, &folder.join(name), MODE)
 }
 
 /// The unfinished files in a directory that have not been written to for a day. Killed nodes leave such files behind.
@@ -117,10 +104,6 @@ fn abandoned(folder: &Path) -> io::Result<Vec<PathBuf>> {
         }
     }
     Ok(found)
-}
-
-fn parent(path: &Path) -> io::Result<&Path> {
-    path.parent().ok_or_else(|| io::Error::other("a file without a folder"))
 }
 
 #[cfg(test)]

@@ -1,15 +1,15 @@
 //! Crash-safe file operations: after a power failure, a file or directory is either complete or absent.
 //!
-//! A new file is durable once both the file and its directory are synced. A small file is written under a name that ends with
+//! This module adds storage errors and failpoints to the operations of `dancu-files`. A small file is written under a name that ends with
 //! `.tmp`, and a directory is built under a name that begins with `.tmp-`. A rename then makes the file or directory appear
 //! atomically. Before a directory is deleted, it is renamed to a temporary name. At startup, the node deletes everything that
 //! has a temporary name in the state machine's directories.
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use dancu_files::{Replacement, Step, parent_of, temporary_name};
 use prost::Message;
 
 use super::codec;
@@ -43,15 +43,11 @@ pub(super) fn rename(from: &Path, to: &Path) -> Result<(), StorageError> {
 /// # Errors
 /// `Io` or `Full`.
 pub fn create_dir(path: &Path) -> Result<(), StorageError> {
-    if path.is_dir() {
-        return Ok(());
-    }
-    let parent = parent_of(path);
-    create_dir(parent)?;
-    // Recursive, so that it succeeds if another process has just created the directory.
-    let made = DirBuilder::new().recursive(true).mode(0o700).create(path);
-    made.map_err(StorageError::io("make the folder", path))?;
-    fsync_dir(parent)
+    dancu_files::create_directory(path, 0o700).map_err(|error| {
+        let first_missing =
+            path.ancestors().take_while(|it| !it.as_os_str().is_empty() && !it.is_dir()).last();
+        StorageError::io("make the folder", first_missing.unwrap_or(path))(error)
+    })
 }
 
 /// Makes creations, renames and removals in the directory durable.
@@ -59,38 +55,23 @@ pub fn create_dir(path: &Path) -> Result<(), StorageError> {
 /// # Errors
 /// `Io`; never retried.
 pub fn fsync_dir(path: &Path) -> Result<(), StorageError> {
-    #[cfg(test)]
-    tests::record_sync(path);
-    File::open(path).and_then(|dir| dir.sync_all()).map_err(StorageError::io("sync the folder", path))
+    dancu_files::sync_directory(path).map_err(StorageError::io("sync the folder", path))
 }
 
 /// Replaces a file atomically: after a crash it has either its former content or all of `bytes`. Durable on return. Only its
 /// owner may read it. Uses `<path>.tmp` as a temporary file.
 ///
 /// # Errors
-/// `Io` or `Full`: the file then has its former content.
+/// `Io` or `Full`.
 pub fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), StorageError> {
-    let mut tmp = path.as_os_str().to_owned();
-    tmp.push(".tmp");
-    let tmp = PathBuf::from(tmp);
-    let mut options = OpenOptions::new();
-    options.write(true).create(true).truncate(true).mode(0o600);
-    options
-        .open(&tmp)
-        .and_then(|mut file| {
-            file.write_all(bytes)?;
-            file.sync_all()
-        })
-        .map_err(StorageError::io("write", &tmp))?;
-    reached(Failpoint::FileWritten);
-    fs::rename(&tmp, path).map_err(StorageError::io("replace", path))?;
-    reached(Failpoint::FileNamed);
-    fsync_dir(parent_of(path))
-}
-
-/// The directory that contains `path`. For a bare file name, this is the current directory.
-fn parent_of(path: &Path) -> &Path {
-    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
+    let tmp = temporary_name(path);
+    let file =
+        Replacement::named(path, &tmp, 0o600).and_then(|new| new.file().write_all(bytes).map(|()| new));
+    let committed = file.map_err(StorageError::io("write", &tmp))?.commit_with(|step| match step {
+        Step::Written => reached(Failpoint::FileWritten),
+        Step::Renamed => reached(Failpoint::FileNamed),
+    });
+    committed.map_err(StorageError::io("replace", path))
 }
 
 /// The content of a small file; `None` if it does not exist.
@@ -114,7 +95,7 @@ pub fn read_message<M: Message + Default>(path: &Path) -> Result<Option<M>, Stor
 /// Replaces a small file by a message with a checksum: see [`write_atomically`].
 ///
 /// # Errors
-/// `Io` or `Full`: the file then has its former content.
+/// `Io` or `Full`.
 pub fn write_message(path: &Path, message: &impl Message) -> Result<(), StorageError> {
     write_atomically(path, &codec::seal(&message.encode_to_vec()))
 }
@@ -172,41 +153,14 @@ pub(super) fn tables_of(db: &rocksdb::DB) -> Result<Vec<PathBuf>, StorageError> 
 
 #[cfg(test)]
 mod tests {
-    use std::cell::RefCell;
-
     use super::*;
-
-    thread_local! {
-        /// The directories synced by this thread, with their number of entries at that time.
-        static SYNCED: RefCell<Vec<(PathBuf, usize)>> = RefCell::default();
-    }
-
-    pub(super) fn record_sync(path: &Path) {
-        let entries = fs::read_dir(path).map_or(0, Iterator::count);
-        SYNCED.with_borrow_mut(|synced| synced.push((path.to_owned(), entries)));
-    }
 
     /// If a directory's entry in its parent was not synced, a power failure may remove the directory and all synced files in it.
     #[test]
     fn each_new_parent_folder_is_durable() {
         let tmp = tempfile::tempdir().unwrap();
-        let deepest = tmp.path().join("a/b/c");
-        create_dir(&deepest).unwrap();
-        let above = [tmp.path().to_owned(), tmp.path().join("a"), tmp.path().join("a/b")];
-        assert_eq!(
-            SYNCED.take(),
-            above.map(|folder| (folder, 1)),
-            "each folder is synced with its new entry"
-        );
-        create_dir(&deepest).unwrap();
-        assert!(SYNCED.take().is_empty(), "an existing folder needs no sync");
-    }
-
-    #[test]
-    fn file_without_a_folder_is_in_the_current_one() {
-        for (path, parent) in [("secret", "."), ("./secret", "."), ("a/secret", "a"), ("/secret", "/")] {
-            assert_eq!(parent_of(Path::new(path)), Path::new(parent), "{path}");
-        }
+        let create = || create_dir(&tmp.path().join("a/b/c")).unwrap();
+        assert_eq!(dancu_files::testing::unsynced_by(tmp.path(), create), [].into());
     }
 
     #[test]

@@ -23,11 +23,11 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
+use dancu_files::Replacement;
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
 use dancu_ui::language::{Text, localize, tr, word};
 use serde_json::{Map, Value, json};
-use tempfile::NamedTempFile;
 
 use self::columns::{Column, Entry, Results, Table};
 use self::convert::PlainWorkbook;
@@ -113,11 +113,9 @@ pub fn write(
     summary: &mut Summary,
 ) -> Result<(), Failure> {
     let failed = |e: io::Error| file_failure("write", path, &e);
-    let directory =
-        path.parent().filter(|directory| !directory.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let mut file = NamedTempFile::new_in(directory).map_err(failed)?;
+    let file = Replacement::new(path).map_err(failed)?;
     let reader = list.source.reader();
-    let mut objects = BufWriter::new(file.as_file_mut());
+    let mut objects = BufWriter::new(file.file());
     each_row(&mut list.source, journal, |finding, row| {
         if format == Format::Json {
             writeln!(objects, "{}", object(finding, &row, &reader, summary)).map_err(failed)?;
@@ -132,8 +130,7 @@ pub fn write(
         write_table(format, list.path(), reader.layout(), results, &summary.sections(&reader), output)
             .map_err(failed)?;
     }
-    file.as_file().sync_all().map_err(failed)?;
-    file.persist(path).map(drop).map_err(|e| failed(e.error))
+    file.commit().map_err(failed)
 }
 
 /// Visits each row with its finding, and makes sure that the list still has exactly the rows that were checked.
@@ -158,7 +155,7 @@ fn write_table(
     layout: &Layout,
     mut results: Results<'_>,
     sections: &[Section],
-    output: &mut File,
+    output: &File,
 ) -> io::Result<()> {
     let mut tables: Vec<Table> = layout.sheets.iter().enumerate().filter_map(Table::of).collect();
     if matches!(layout.format, FileFormat::Json) {

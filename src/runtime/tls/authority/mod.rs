@@ -150,7 +150,7 @@ impl Authority {
         if path.exists() || folder.join(AUTHORITY).exists() {
             return Err(AuthorityError::Exists(folder.join(AUTHORITY)));
         }
-        fs::create_dir_all(folder).map_err(at(folder))?;
+        store::create_directory(folder)?;
         let (key, certificate) = Signer::make(circle, days).map_err(unusable(&path))?;
         // Write the key first, because a certificate without its key would be useless.
         write(&path, &key, Visibility::Private)?;
@@ -233,14 +233,14 @@ impl Authority {
         }
         let params =
             signer::leaf(self.circle, holder, hosts, self.signer.until(days)).map_err(unusable(&path))?;
-        fs::create_dir_all(&folder).map_err(at(&folder))?;
+        store::create_directory(&folder)?;
         let (certificate, key) = self.signer.sign(&params, theirs).map_err(unusable(&path))?;
         self.keep_replaced(&path)?;
         write(&folder.join(AUTHORITY), &self.trusted_bundle, Visibility::Public)?;
         let key_path = folder.join(KEY);
         match key {
             Some(key) => write(&key_path, &key, Visibility::Private)?,
-            None if key_path.exists() => fs::remove_file(&key_path).map_err(at(&key_path))?,
+            None if key_path.exists() => store::remove(&key_path)?,
             None => {}
         }
         write(&path, &certificate, Visibility::Public)?;
@@ -324,13 +324,13 @@ impl Authority {
         let _locked = self.lock()?;
         for old in self.replaced()? {
             if files::ends(&certificate(&old)?).map_err(unusable(&old))? <= files::now() {
-                fs::remove_file(&old).map_err(at(&old))?;
+                store::remove(&old)?;
             }
         }
         let der = certificate(path)?;
         let (_, parsed) = parse_x509_certificate(&der).map_err(unusable(path))?;
         let folder = self.folder.join(REPLACED);
-        fs::create_dir_all(&folder).map_err(at(&folder))?;
+        store::create_directory(&folder)?;
         let name = format!("{:x}.pem", parsed.tbs_certificate.serial);
         write(&folder.join(name), &read(path)?, Visibility::Public)
     }

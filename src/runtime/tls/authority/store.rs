@@ -1,11 +1,12 @@
-//! Reads and writes a CA's files. Writes are atomic. If a file is missing, the error message names the command that creates the
-//! file.
+//! Reads and writes a CA's files. Changes are atomic, and durable on return. If a file is missing, the error message names the
+//! command that creates the file.
 
 use std::fs::{self, Permissions};
-use std::io::{self, Write as _};
+use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use dancu_files::Replacement;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 
@@ -42,17 +43,17 @@ pub(super) fn write(path: &Path, text: &str, secrecy: Visibility) -> Result<()> 
     #[cfg(test)]
     super::tests::interruption(path)?;
     let written = || {
-        let folder = path.parent().unwrap_or(Path::new("."));
-        // Temporary files have mode 0600.
-        let mut file = tempfile::NamedTempFile::new_in(folder)?;
-        file.write_all(text.as_bytes())?;
-        file.as_file().sync_all()?;
+        let file = Replacement::new(path)?;
         if let Visibility::Public = secrecy {
-            file.as_file().set_permissions(Permissions::from_mode(0o644))?;
+            file.file().set_permissions(Permissions::from_mode(0o644))?;
         }
-        file.persist(path).map_err(|error| error.error)
+        file.write(text.as_bytes())
     };
-    written().map(drop).map_err(at(path))
+    written().map_err(at(path))
+}
+
+pub(super) fn create_directory(path: &Path) -> Result<()> {
+    dancu_files::create_directory(path, 0o777).map_err(at(path))
 }
 
 pub(super) fn read(path: &Path) -> Result<String> {
@@ -64,16 +65,13 @@ pub(super) fn read(path: &Path) -> Result<String> {
 pub(super) fn rename(from: &Path, to: &Path) -> Result<()> {
     #[cfg(test)]
     super::tests::interruption(to)?;
-    fs::rename(from, to).map_err(at(to))
+    dancu_files::rename(from, to).map_err(at(to))
 }
 
 pub(super) fn remove(path: &Path) -> Result<()> {
     #[cfg(test)]
     super::tests::interruption(path)?;
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(at(path)(error)),
-        _ => Ok(()),
-    }
+    dancu_files::remove_file(path).map_err(at(path))
 }
 
 pub(super) fn at(path: &Path) -> impl FnOnce(std::io::Error) -> AuthorityError {

@@ -27,6 +27,28 @@ fn new_style(root: &Path) -> Authority {
     Authority::init(root, TrustDomain::Peers, 1000).unwrap()
 }
 
+/// Otherwise a power failure could undo a revocation that `dancu certs revoke` has reported.
+#[test]
+fn every_change_is_durable_on_return() {
+    let root = tempfile::tempdir().unwrap();
+    let durable = |what: &str, change: &dyn Fn()| {
+        assert_eq!(dancu_files::testing::unsynced_by(root.path(), change), [].into(), "{what}");
+    };
+    let open = || Authority::open(root.path(), TrustDomain::Peers).unwrap();
+    durable("init", &|| drop(new_style(root.path())));
+    for name in ["kept", "revoked"] {
+        durable("issue", &|| drop(open().issue(&Principal::node(name), &[], 10).unwrap()));
+    }
+    durable("renew", &|| drop(open().renew(100, 10).unwrap()));
+    durable("revoke", &|| open().revoke(&Principal::node("revoked")).unwrap());
+    durable("issue again", &|| drop(open().issue(&Principal::node("revoked"), &[], 10).unwrap()));
+    for step in [Step::Announce, Step::Switch, Step::Finish] {
+        durable("replace", &|| {
+            drop(Authority::replace(root.path(), TrustDomain::Peers, step, (1000, 10)).unwrap())
+        });
+    }
+}
+
 /// One CA's revocation list must not affect the other's certificates, although both CAs have the same name.
 #[tokio::test]
 async fn authorities_with_the_same_name_have_separate_revocation_lists() {
