@@ -22,12 +22,13 @@ const RULES: [&str; 8] = [
 fn main() -> io::Result<()> {
     let mut files = Vec::new();
     for path in RULES {
-        println!("cargo:rerun-if-changed={path}");
         collect(Path::new(path), &mut files)?;
     }
     files.sort();
     let mut hasher = DefaultHasher::new();
     for file in &files {
+        // A new file takes effect only once one of these refers to it.
+        println!("cargo:rerun-if-changed={}", file.display());
         fs::read(file)?.hash(&mut hasher);
     }
     println!("cargo:rustc-env=DANCU_RULES_DIGEST={:016x}", hasher.finish());
@@ -36,10 +37,11 @@ fn main() -> io::Result<()> {
     Ok(())
 }
 
-/// Adds the files at or below a path, except documentation and hidden files.
+/// Adds the files at or below a path, except tests, documentation and hidden files.
 fn collect(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     let is_hidden = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
-    if is_hidden || path.extension().is_some_and(|extension| extension == "md") {
+    let is_test = path.file_stem().is_some_and(|stem| stem.as_encoded_bytes().ends_with(b"tests"));
+    if is_hidden || is_test || path.extension().is_some_and(|extension| extension == "md") {
         return Ok(());
     }
     if path.is_dir() {
