@@ -48,8 +48,10 @@ impl Replacement {
     /// If the directory is missing or not writable.
     pub fn named(path: &Path, temporary: &Path, mode: u32) -> io::Result<Self> {
         let file = OpenOptions::new().write(true).create(true).truncate(true).mode(mode).open(temporary)?;
-        let temporary = NamedTempFile::from_parts(file, TempPath::try_from_path(temporary)?);
-        Ok(Self { temporary, path: path.to_owned() })
+        let mut name = TempPath::try_from_path(temporary)?;
+        // Only a regular file is removed after a failure, never a link to a device such as /dev/full.
+        name.disable_cleanup(!file.metadata()?.is_file());
+        Ok(Self { temporary: NamedTempFile::from_parts(file, name), path: path.to_owned() })
     }
 
     /// The temporary file.

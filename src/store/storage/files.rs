@@ -1,6 +1,7 @@
 //! Crash-safe file operations: after a power failure, a file or directory is either complete or absent.
 //!
-//! This module adds storage errors and failpoints to the operations of `dancu-files`. A small file is written under a name that ends with
+//! This module adds storage errors and failpoints to the operations of `dancu-files`. A small file is written under a name that
+//! ends with
 //! `.tmp`, and a directory is built under a name that begins with `.tmp-`. A rename then makes the file or directory appear
 //! atomically. Before a directory is deleted, it is renamed to a temporary name. At startup, the node deletes everything that
 //! has a temporary name in the state machine's directories.

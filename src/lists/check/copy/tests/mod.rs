@@ -48,8 +48,8 @@ impl Check {
         let rows = vec![vec![self.texts[0].to_owned(), "=1+1".to_owned()]];
         let sections = [Section { heading: "Rows".to_owned(), header: vec!["result".to_owned()], rows }];
         let path = list.with_file_name(name);
-        let mut file = std::fs::File::create(&path).unwrap();
-        write_table(Format::of_copy(&path).unwrap(), list, source.layout(), results, &sections, &mut file)
+        let file = std::fs::File::create(&path).unwrap();
+        write_table(Format::of_copy(&path).unwrap(), list, source.layout(), results, &sections, &file)
             .unwrap();
         path
     }
