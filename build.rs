@@ -49,7 +49,7 @@ const HASHABLE: &[&str] = &[
 ];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let root = Path::new("../../proto");
+    let root = Path::new("proto");
     // Do not watch the whole directory, or editing any other file in it would recompile every crate.
     println!("cargo:rerun-if-changed={}", root.join("dancu").display());
     let mut files = Vec::new();
