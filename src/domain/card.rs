@@ -207,7 +207,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(dancu_testkit::fixtures::random_cases("card"))]
+        #![proptest_config(dancu_testkit::seeds::random_cases())]
 
         #[test]
         fn damaged_text_is_rejected_or_yields_a_valid_card(index in 0..7usize, field in "[0-9/|]{0,12}|\\PC{0,12}") {

@@ -241,7 +241,7 @@ pub(crate) mod tests {
     }
 
     proptest! {
-        #![proptest_config(dancu_testkit::fixtures::random_cases("date"))]
+        #![proptest_config(dancu_testkit::seeds::random_cases())]
 
         #[test]
         fn comparison_is_symmetric(a in any_date(), b in any_date()) {

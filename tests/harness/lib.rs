@@ -45,8 +45,9 @@ use dancu_client::{Certificates, Client, ClientError, ClientOptions};
 use dancu_proto::cluster::{NodeState, NodeStatus};
 use dancu_proto::registry::{Person, PersonKey};
 use dancu_runtime::config::{NodeConfig, Role};
+pub use dancu_testkit::waiting::eventually;
 use parking_lot::Mutex;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 /// The timeout for every wait. It is far above normal durations, so that no test result depends on it.
 pub const TIMEOUT: Duration = Duration::from_secs(60);
@@ -379,27 +380,6 @@ impl Drop for Cluster {
             }
         }
     }
-}
-
-/// Waits until `probe` returns a value. After `limit`, fails with `what` in the message.
-pub async fn eventually<T>(what: &str, limit: Duration, mut probe: impl AsyncFnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + limit;
-    loop {
-        if let Some(found) = probe().await {
-            return found;
-        }
-        assert!(Instant::now() < deadline, "waited {} s in vain for {what}", limit.as_secs());
-        sleep(Duration::from_millis(20)).await;
-    }
-}
-
-/// The seed for a randomized test: `DANCU_SEED` if set, otherwise a new one. Prints the command that reproduces the run.
-#[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
-pub fn seed(test: &str) -> u64 {
-    let given = std::env::var("DANCU_SEED").ok();
-    let seed = given.map_or_else(rand::random, |seed| seed.parse().expect("DANCU_SEED is a number"));
-    println!("repeat with: DANCU_SEED={seed} scripts/test -E 'test({test})'");
-    seed
 }
 
 /// The body of an HTTP response.

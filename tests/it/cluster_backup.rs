@@ -9,9 +9,10 @@ use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::load::Ack;
 use dancu::cli::lab::fleet::master_key;
 use dancu::config::{BackupConfig, NodeConfig, Role};
-use dancu_harness::{Cluster, TIMEOUT, command, eventually, seed};
+use dancu_harness::{Cluster, TIMEOUT, command, eventually};
 use dancu_testkit::check::judge;
 use dancu_testkit::check::restored::{divide, until};
+use dancu_testkit::seeds::seed;
 use dancu_testkit::workload::{Tally, Workload};
 use jiff::Timestamp;
 use serde_json::Value;
@@ -158,7 +159,7 @@ async fn answers(tally: &Tally, more: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_backup_restores_a_history_that_is_linearizable_up_to_the_reported_revision() {
-    let seed = seed("cluster_backup_restores_a_history");
+    let seed = seed();
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (place(folder.path()), folder.path().join("backup.key"));
     let mut cluster = backed_up(3, &to, text(&key)).await;

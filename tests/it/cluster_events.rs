@@ -6,8 +6,9 @@ use dancu::client::Client;
 use dancu::proto::registry::person_key::Key;
 use dancu::proto::registry::write_outcome::Outcome;
 use dancu::proto::registry::{Atomicity, PersonKey, ReadOptions, RequestContext, person_result};
-use dancu_harness::{Cluster, seed};
+use dancu_harness::Cluster;
 use dancu_testkit::events::{Events, PredictedEvent};
+use dancu_testkit::seeds::seed;
 
 const BATCHES: usize = 40;
 const BATCH: usize = 500;
@@ -16,7 +17,7 @@ const BATCH: usize = 500;
 async fn cluster_events_match_the_model_on_all_nodes() {
     let mut cluster = Cluster::start(3, 2).await;
     let client = cluster.client(4);
-    let mut events = Events::new(seed("cluster_events"));
+    let mut events = Events::new(seed());
     let (mut applied, mut refused, mut revision) = (0, 0, 0);
     for batch in 0..BATCHES {
         if batch % 16 == 15 {

@@ -61,8 +61,9 @@ use dancu::proto::registry::{
 };
 use dancu_harness::command::dancu;
 use dancu_harness::people::{citizen, residence};
-use dancu_harness::{Cluster, TIMEOUT, eventually, options, seed};
+use dancu_harness::{Cluster, TIMEOUT, eventually, options};
 use dancu_testkit::events::Events;
+use dancu_testkit::seeds::seed;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
@@ -139,7 +140,7 @@ fn size(name: &str, usual: usize) -> usize {
 /// registry as of that revision.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_feed_copy_stays_correct_whatever_is_killed() {
-    let mut random = ChaCha8Rng::seed_from_u64(seed("cluster_feed_copy"));
+    let mut random = ChaCha8Rng::seed_from_u64(seed());
     let (people, events) = (size("DANCU_PEOPLE", 200), size("DANCU_EVENTS", 3_000));
     let rounds = 6 + events / 2_500;
     let mut cluster = Cluster::start(3, 0).await;

@@ -3,8 +3,9 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
-use dancu_harness::{Cluster, TIMEOUT, eventually, seed};
+use dancu_harness::{Cluster, TIMEOUT, eventually};
 use dancu_testkit::check::judge;
+use dancu_testkit::seeds::seed;
 use dancu_testkit::workload::{Tally, Workload, WorkloadResult};
 
 /// The number of calls to complete, which is enough for the first records to be closed and checked before the end.
@@ -55,7 +56,7 @@ pub fn judge_all(told: &WorkloadResult, tally: &Tally, seed: u64) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_judged_histories_are_linearizable_while_leaders_fail() {
-    let seed = seed("cluster_judged");
+    let seed = seed();
     let mut cluster = Cluster::start(3, 1).await;
     let workload = Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed);
     let tally = workload.tally();

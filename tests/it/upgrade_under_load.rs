@@ -24,8 +24,9 @@ use dancu::proto::registry::event::Event as Life;
 use dancu::proto::registry::{CreatePerson, ErrorReason, Event, Marriage, PartialDate, RelatedPerson};
 use dancu_harness::people::citizen;
 use dancu_harness::service::Services;
-use dancu_harness::{Cluster, Place, TIMEOUT, api, eventually, seed};
+use dancu_harness::{Cluster, Place, TIMEOUT, api, eventually};
 use dancu_testkit::check::history::Call;
+use dancu_testkit::seeds::seed;
 use dancu_testkit::workload::{Workload, WorkloadResult};
 use tokio_util::sync::CancellationToken;
 
@@ -49,7 +50,7 @@ fn program(variable: &str) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrade_under_load_fails_no_call() {
-    let seed = seed("upgrade_under_load");
+    let seed = seed();
     let (old, new) = (program("DANCU_OLD_PROGRAM"), program("DANCU_NEW_PROGRAM"));
     let encrypted = std::env::var_os("DANCU_UNENCRYPTED").is_none();
     let place = Place { program: old.clone(), encrypted, ..Place::default() };

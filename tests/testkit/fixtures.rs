@@ -1,6 +1,4 @@
-//! Sample records for tests, and seeds for randomized tests.
-
-use std::hash::{BuildHasher, RandomState};
+//! Sample records for tests.
 
 use dancu_proto::registry::{
     AbsenceDeclaration, Address, BloodType, Credential, CredentialStatus, CredentialType, EidAccountState,
@@ -8,7 +6,6 @@ use dancu_proto::registry::{
     PersonName, PhysicalStatus, PhysicalStatusKind, Provenance, RelatedPerson, RelationKind, RequestContext,
     TemporaryResidence, UnitEdition, extension,
 };
-use proptest::test_runner::{Config, RngSeed};
 
 /// A valid request context for a write.
 pub fn context() -> RequestContext {
@@ -152,28 +149,4 @@ pub fn plain_person(given: &str, personal_id: &str) -> Person {
         physical_status: Some(PhysicalStatus { kind: PhysicalStatusKind::Alive.into(), since: None }),
         ..Default::default()
     }
-}
-
-/// The seed for a randomized test: `DANCU_SEED` if set, otherwise a new one. Prints the command that reproduces the run.
-pub fn seed(filter: &str) -> u64 {
-    let given = std::env::var("DANCU_SEED").ok();
-    let seed = given.map_or_else(
-        || RandomState::new().hash_one(filter),
-        |seed| seed.parse().expect("DANCU_SEED is a number"),
-    );
-    println!("repeat with: DANCU_SEED={seed} cargo test --lib {filter} -- --nocapture");
-    seed
-}
-
-/// The configuration for property tests, seeded from the environment or at random. A failing test prints the command that
-/// reproduces it.
-pub fn random_cases(filter: &str) -> Config {
-    let mut config = Config { failure_persistence: None, ..Config::default() };
-    let seed = match config.rng_seed {
-        RngSeed::Fixed(seed) => seed,
-        RngSeed::Random => RandomState::new().hash_one(filter),
-    };
-    config.rng_seed = RngSeed::Fixed(seed);
-    println!("repeat with: PROPTEST_RNG_SEED={seed} cargo test --lib {filter}");
-    config
 }

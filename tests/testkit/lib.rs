@@ -4,6 +4,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `fixtures`, `people` | Sample records |
+//! | `seeds` | The seeds of randomized tests |
 //! | `events` | Random life events, and a model that predicts their outcomes |
 //! | `check` | The linearizability checkers |
 //! | `image` | Copies of a data directory as a crash would leave it |
@@ -16,6 +17,7 @@
 //! | `workload` | Clients that record their calls for the linearizability checkers |
 //! | `requests` | Builders for API requests |
 //! | `raw` | gRPC calls with raw bytes as messages |
+//! | `waiting` | Waiting for a condition |
 //! | `s3` | An in-process S3 server |
 //! | `liveness` | Checks that writes resume during a fault, and that the cluster status reports the fault |
 
@@ -34,6 +36,9 @@ pub mod raw;
 pub mod requests;
 #[cfg(feature = "network")]
 pub mod s3;
+pub mod seeds;
+#[cfg(feature = "network")]
+pub mod waiting;
 pub mod workbooks;
 #[cfg(feature = "network")]
 pub mod workload;

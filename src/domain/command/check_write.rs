@@ -31,7 +31,8 @@ mod tests {
     use dancu_proto::store::command::Op;
     use dancu_proto::store::{Command, reply};
     use dancu_testkit::events::Events;
-    use dancu_testkit::fixtures::{context, seed};
+    use dancu_testkit::fixtures::context;
+    use dancu_testkit::seeds::seed;
 
     use super::super::model::Register;
     use super::super::random_events::NOW_MS;
@@ -58,7 +59,7 @@ mod tests {
         let mut register = registry_at(HIGHEST);
         let confirming = RequestContext { confirmed: Events::confirmed(), ..context() };
         let (mut accepted, mut rejected, mut numbered) = (0, 0, 0);
-        for (n, event) in (0..3_000).zip(Events::new(seed("check_write"))) {
+        for (n, event) in (0..3_000).zip(Events::new(seed())) {
             // The unconfirmed write raises warnings. The confirmed one is applied, as the generator expects.
             for (context, is_applied) in [(&context(), false), (&confirming, true)] {
                 // A check and its write get different random bytes.

@@ -654,7 +654,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(dancu_testkit::fixtures::random_cases("credential"))]
+        #![proptest_config(dancu_testkit::seeds::random_cases())]
 
         #[test]
         fn revoked_card_never_verifies_again(steps in prop::collection::vec((0..5u8, 2015..2027u32), 1..40)) {

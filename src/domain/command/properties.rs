@@ -1,8 +1,7 @@
 //! Property tests that run random commands against the in-memory registry. `model.rs` checks the invariants after each command,
 //! and the outcomes are compared with an independent implementation of the rules.
 //!
-//! A failed property test prints the command and the seed that reproduce it: `PROPTEST_RNG_SEED=<seed> cargo test --lib
-//! command::properties`. `Debug` prints only the uid of a record, even in tests.
+//! A failed property test prints the command that reproduces it. `Debug` prints only the uid of a record, even in tests.
 
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
@@ -66,7 +65,7 @@ fn any_writes(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Write>
 }
 
 proptest! {
-    #![proptest_config(dancu_testkit::fixtures::random_cases("command::properties"))]
+    #![proptest_config(dancu_testkit::seeds::random_cases())]
 
     #[test]
     fn set_with_each_equals_single_writes(before in any_writes(0..12), writes in any_writes(1..8)) {

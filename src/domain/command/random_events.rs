@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{HouseholdRole, MaritalStatus, PhysicalStatusKind, RelatedPerson, RelationKind};
 use dancu_testkit::events::{Events, PredictedEvent};
-use dancu_testkit::fixtures::{context, seed};
+use dancu_testkit::fixtures::context;
+use dancu_testkit::seeds::seed;
 
 use super::model::Register;
 use super::*;
@@ -27,7 +28,7 @@ pub(super) const NOW_MS: u64 = 1_780_272_000_000;
 fn events_and_the_final_register_match_the_model() {
     let count =
         std::env::var("DANCU_EVENTS").map_or(EVENTS, |count| count.parse().expect("a number of events"));
-    let (applied, refused) = run_against_model(seed("random_events"), count);
+    let (applied, refused) = run_against_model(seed(), count);
     assert!(applied > count * 6 / 10, "most events are possible");
     assert!(refused.len() > 4, "and some of them for every kind of reason are not");
 }

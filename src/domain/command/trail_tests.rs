@@ -10,7 +10,8 @@ use dancu_proto::registry::{
 use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::{PutPolicyItem, Sender, WriteSet};
 use dancu_testkit::events::Events;
-use dancu_testkit::fixtures::{context, full_person, plain_person, seed};
+use dancu_testkit::fixtures::{context, full_person, plain_person};
+use dancu_testkit::seeds::seed;
 use prost::Message;
 
 use super::model::Register;
@@ -147,7 +148,7 @@ fn policy_withholds_a_write_from_the_person() {
 
 #[test]
 fn record_lists_exactly_the_people_and_fields_that_random_events_change() {
-    let (mut register, seed) = (register(), seed("trail"));
+    let (mut register, seed) = (register(), seed());
     let all: Vec<PersonField> = (1..64).filter_map(|number| PersonField::try_from(number).ok()).collect();
     let mut indirect = 0;
     for (number, event) in Events::new(seed).take(1_000).enumerate() {

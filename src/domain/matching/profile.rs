@@ -150,7 +150,7 @@ fn is_lone_consonant(word: &[char]) -> bool {
 mod tests {
     //! Properties of all strings. The scripts in `spec/` show the meaning of the classes.
 
-    use dancu_testkit::fixtures::random_cases;
+    use dancu_testkit::seeds::random_cases;
     use proptest::prelude::*;
 
     use super::*;
@@ -215,7 +215,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { cases: 4_096, ..random_cases("matching::profile") })]
+        #![proptest_config(ProptestConfig { cases: 4_096, ..random_cases() })]
 
         #[test]
         fn text_matches_itself_exactly_in_every_normal_form(text in any_name()) {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use dancu_proto::json::Words;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{ApplyPoliciesRequest, CredentialType, PersonField, VerifyPermission};
-use dancu_testkit::fixtures::random_cases;
+use dancu_testkit::seeds::random_cases;
 use proptest::prelude::*;
 use proptest::sample::subsequence;
 
@@ -100,7 +100,7 @@ fn narrowed(policy: &AccessPolicy) -> Vec<AccessPolicy> {
 }
 
 proptest! {
-    #![proptest_config(random_cases("policy::narrowing_tests"))]
+    #![proptest_config(random_cases())]
 
     #[test]
     fn removing_a_permission_never_permits_more(one in any_policy("one"), other in any_policy("other")) {

@@ -202,7 +202,7 @@ impl Policies {
 
 #[cfg(test)]
 mod tests {
-    use dancu_testkit::fixtures::random_cases;
+    use dancu_testkit::seeds::random_cases;
     use proptest::prelude::*;
 
     use super::*;
@@ -212,7 +212,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(random_cases("policy::token"))]
+        #![proptest_config(random_cases())]
 
         #[test]
         fn token_leads_to_its_person_for_its_agency_alone(uid: u64, other: u64) {

@@ -7,7 +7,7 @@ use dancu_proto::registry::{
     StatisticsGroup as G, UnitEdition,
 };
 use dancu_proto::store::PersonRow;
-use dancu_testkit::fixtures::random_cases;
+use dancu_testkit::seeds::random_cases;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 
@@ -93,7 +93,7 @@ fn age(person: &Person, (year, month): (u32, u32)) -> u32 {
 
 #[test]
 fn person_in_a_small_group_changes_no_published_figure() {
-    let mut runner = TestRunner::new(Config { cases: 12, ..random_cases("statistics") });
+    let mut runner = TestRunner::new(Config { cases: 12, ..random_cases() });
     let (hidden, covering) = (std::cell::Cell::new(0), covering());
     let provinces = |person: &Person| {
         let found = covering.iter().find(|(home, _)| *home == person.permanent_residence);
@@ -164,7 +164,7 @@ fn published_tables_add_up_and_follow_from_the_finest_one() {
 
 #[test]
 fn exact_figures_equal_a_plain_count() {
-    let mut runner = TestRunner::new(Config { cases: 20, ..random_cases("statistics") });
+    let mut runner = TestRunner::new(Config { cases: 20, ..random_cases() });
     let exact = Figures::Exact(Vec::new());
     runner
         .run(&prop::collection::vec(any_person(), 0..300), |people| {
@@ -188,7 +188,7 @@ fn exact_figures_equal_a_plain_count() {
 /// Every count, and every difference between a count and one that it includes, is either 0 or at least ten.
 #[test]
 fn large_figures_are_about_ten_people_or_more() {
-    let mut runner = TestRunner::new(Config { cases: 50, ..random_cases("statistics") });
+    let mut runner = TestRunner::new(Config { cases: 50, ..random_cases() });
     let large = Figures::Large(Vec::new());
     let is_large = |people: u64| people == 0 || people >= 10;
     runner

@@ -7,7 +7,8 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use Coverage::{Apart, Covers, Undetermined};
 use dancu_proto::registry::UnitEdition::{V34, V63};
 use dancu_proto::registry::{Address, PartialDate, Person};
-use dancu_testkit::fixtures::{full_person, random_cases};
+use dancu_testkit::fixtures::full_person;
+use dancu_testkit::seeds::random_cases;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 
@@ -319,7 +320,7 @@ fn any_unit() -> impl Strategy<Value = &'static Unit> {
 #[test]
 fn coverage_equals_the_comparison_of_parts() {
     let parts = parts();
-    let config = Config { cases: 20_000, ..random_cases("units") };
+    let config = Config { cases: 20_000, ..random_cases() };
     let mut runner = TestRunner::new(config);
     let pair = (any_unit(), any_unit());
     let check = |(claimed, held): (&'static Unit, &'static Unit)| {

@@ -295,12 +295,10 @@ fn followers(replica: &Replica, newest: Option<u64>) -> Vec<Follower> {
 
 #[cfg(test)]
 mod tests {
-    use dancu_runtime::config::Role;
-    use dancu_runtime::metrics::Metrics;
     use tokio::time::Instant;
 
     use super::*;
-    use crate::raft::Node;
+    use crate::testing::cluster::{Cluster, TIMEOUT};
 
     const MB: u64 = 1 << 20;
 
@@ -408,10 +406,8 @@ mod tests {
     /// A purge is requested only once, so one that openraft ignores would leave the log in place until the next snapshot.
     #[tokio::test(flavor = "multi_thread")]
     async fn purge_waits_until_raft_knows_the_snapshot() {
-        let (folder, timeout) = (tempfile::tempdir().unwrap(), Duration::from_mins(1));
-        let config = NodeConfig::loopback("node1", Role::Central, folder.path());
-        let node = Node::start(config, Arc::new(Metrics::new())).await.unwrap();
-        node.init(vec![node.member().peer_address], Instant::now() + timeout).await.unwrap();
+        let (cluster, timeout) = (Cluster::formed(1, |_| ()).await, TIMEOUT);
+        let node = &cluster.nodes[0];
         let replica = node.replica().unwrap();
         replica.raft.wait(Some(timeout)).applied_index_at_least(Some(1), "an entry").await.unwrap();
         let mut trimming = trimming(1 << 40, MB, 0);

@@ -46,12 +46,13 @@ mod operator;
 mod probes;
 mod twin;
 
+use dancu_testkit::seeds;
 use parking_lot::Mutex;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::process::Command;
 use std::rc::Rc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, UNIX_EPOCH};
 use std::{panic, thread};
 
@@ -308,13 +309,7 @@ fn run_in_child(seed: u64, variables: &[(&str, &str)]) -> Result<String, String>
     if output.status.success() {
         return Ok(printed);
     }
-    let again = format!("DANCU_SEED={seed} scripts/test --lib -E 'test({test})' --no-capture");
-    Err(format!("again: {again}\n{printed}\n{}", String::from_utf8_lossy(&output.stderr)))
-}
-
-/// The number in an environment variable, if it is set.
-fn env_number(name: &str) -> Option<u64> {
-    std::env::var(name).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{name} is no number")))
+    Err(format!("{printed}\n{}", String::from_utf8_lossy(&output.stderr)))
 }
 
 /// All guarantees hold under the faults of every seed, and the cluster recovers afterward. `DANCU_SEED` runs a single seed, and
@@ -322,7 +317,7 @@ fn env_number(name: &str) -> Option<u64> {
 /// Without either variable, the seeds are always the same.
 #[test]
 fn simulated_clusters_keep_their_promises() {
-    if let Some(seed) = env_number("DANCU_SEED") {
+    if let Some(seed) = seeds::given() {
         let (summary, told) = run_catching_panics(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         println!("{SUMMARY}{}", serde_json::to_string(&summary).unwrap());
         if std::env::var_os("DANCU_HISTORY").is_some() {
@@ -330,30 +325,11 @@ fn simulated_clusters_keep_their_promises() {
         }
         return;
     }
-    #[expect(clippy::disallowed_methods, reason = "a wider search tries other seeds each time")]
-    let (first, many) =
-        env_number("DANCU_SEEDS").map_or((1, SEEDS), |many| (u64::from(rand::random::<u32>()), many));
-    let (next, total, failures) =
-        (AtomicU64::new(first), Mutex::new(Summary::default()), Mutex::new(Vec::new()));
-    let work = || {
-        loop {
-            let seed = next.fetch_add(1, Ordering::Relaxed);
-            if seed >= first + many || !failures.lock().is_empty() {
-                return;
-            }
-            match run_in_child(seed, &[]) {
-                Ok(printed) => total.lock().add(&Summary::find(&printed)),
-                Err(why) => failures.lock().push(why),
-            }
-        }
-    };
-    thread::scope(|scope| {
-        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(work);
-        }
+    let (seeds, total) = (seeds::seeds(SEEDS), Mutex::new(Summary::default()));
+    let (first, many) = (seeds.start, seeds.end - seeds.start);
+    seeds::search(seeds, |seed| {
+        run_in_child(seed, &[]).map(|printed| total.lock().add(&Summary::find(&printed)))
     });
-    let failures = failures.into_inner();
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
     let total = total.into_inner();
     println!("{many} seeds from {first}: {}", serde_json::to_string(&total).unwrap());
     // A simulation in which nothing happens would prove nothing.

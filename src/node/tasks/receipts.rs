@@ -171,32 +171,16 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
-    use dancu_runtime::config::Role;
-    use dancu_runtime::metrics::Metrics;
-
     use super::*;
+    use crate::testing::cluster::{Cluster, eventually};
     use dancu_store::storage::files::write_atomically;
     use dancu_store::storage::sealing::MasterKey;
 
-    /// Starts a node, as soon as the tasks of the previous one have released the data directory.
-    async fn start(config: &NodeConfig) -> Arc<Node> {
-        let deadline = Instant::now() + Duration::from_mins(1);
-        loop {
-            match Node::start(config.clone(), Arc::new(Metrics::new())).await {
-                Ok(node) => return node,
-                Err(error) => assert!(Instant::now() < deadline, "{error}"),
-            }
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    }
-
     /// Waits until the node signs with a key that is not exposed, and stops it. Returns the node's keys in the cluster's state.
-    async fn keys_at_stop(node: Arc<Node>) -> Vec<ReceiptKey> {
-        let deadline = Instant::now() + Duration::from_mins(1);
-        while node.receipts().is_none_or(|keyring| keyring.is_exposed() || keyring.signer().is_none()) {
-            assert!(Instant::now() < deadline, "the node does not sign");
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+    async fn keys_at_stop(node: &Node) -> Vec<ReceiptKey> {
+        let signs =
+            || node.receipts().is_some_and(|keyring| !keyring.is_exposed() && keyring.signer().is_some());
+        eventually(|| async { signs() }).await;
         let rows = node.replica().unwrap().state.receipt_keys().unwrap();
         node.stop().await;
         rows.into_iter().flat_map(|(_, row)| row.keys).collect()
@@ -204,22 +188,19 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread")]
     async fn plaintext_key_is_replaced_once_and_stays_published() {
-        let folder = tempfile::tempdir().unwrap();
-        let mut config = NodeConfig::loopback("node1", Role::Central, &folder.path().join("data"));
-        let node = start(&config).await;
-        let address = node.member().peer_address;
-        config.peer_listen = address.parse().unwrap();
-        node.init(vec![address], Instant::now() + Duration::from_mins(1)).await.unwrap();
-        let before = keys_at_stop(node).await;
+        let mut cluster = Cluster::formed(1, |_| ()).await;
+        let before = keys_at_stop(&cluster.nodes[0]).await;
 
-        let master = folder.path().join("master.key");
+        let master = cluster.directory.path().join("master.key");
         write_atomically(&master, MasterKey::generate().unwrap().as_bytes()).unwrap();
-        config.encryption.key_file = Some(master);
-        let after = keys_at_stop(start(&config).await).await;
+        cluster.configs[0].encryption.key_file = Some(master);
+        cluster.start_again(0).await;
+        let after = keys_at_stop(&cluster.nodes[0]).await;
         assert_eq!((before.len(), after.len()), (1, 2));
         assert_eq!(after[0], ReceiptKey { until_ms: after[1].since_ms, ..before[0].clone() });
-        assert!(Files::default().key_of(config.data_dir.join("receipts/key")).unwrap().is_some());
-        assert_eq!(keys_at_stop(start(&config).await).await, after);
+        assert!(Files::default().key_of(cluster.configs[0].data_dir.join("receipts/key")).unwrap().is_some());
+        cluster.start_again(0).await;
+        assert_eq!(keys_at_stop(&cluster.nodes[0]).await, after);
     }
 
     #[test]

@@ -1,5 +1,7 @@
-//! Support for tests outside this crate: deliberate corruption of a node's database, and fuzz targets for the decoders.
+//! Support for tests: an in-process cluster, deliberate corruption of a node's database, and fuzz targets for the decoders.
 
+#[cfg(test)]
+pub(crate) mod cluster;
 #[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzz;
 

@@ -17,8 +17,9 @@ use dancu_proto::registry::{CreatePerson, PersonKey, RequestContext, UpdatePerso
 use dancu_proto::store::command::Op;
 use dancu_proto::store::entry::Payload;
 use dancu_proto::store::{Applied, Batch, Blank, Command, Entry, Lineage, LogId};
-use dancu_testkit::fixtures::{plain_person, seed};
+use dancu_testkit::fixtures::plain_person;
 use dancu_testkit::s3 as store;
+use dancu_testkit::seeds::seed;
 use object_store::memory::InMemory;
 use prost::Message;
 use rand::{RngExt as _, SeedableRng};
@@ -167,7 +168,7 @@ fn in_memory() -> Place {
 
 #[tokio::test]
 async fn any_instant_restores_to_the_digest_recorded_at_that_time() {
-    let seed = seed("any_instant_restores");
+    let seed = seed();
     let (place, key, mut rng) = (in_memory(), key(), ChaCha8Rng::seed_from_u64(seed));
     let (_folder, states) = archived(seed, &place, &key.public()).await;
     let source = Source::find(&place, key, None).await.unwrap();

@@ -282,7 +282,7 @@ fn event() -> impl Strategy<Value = Event> {
 }
 
 proptest! {
-    #![proptest_config(dancu_testkit::fixtures::random_cases("json"))]
+    #![proptest_config(dancu_testkit::seeds::random_cases())]
 
     #[test]
     fn event_round_trip(event in event()) {

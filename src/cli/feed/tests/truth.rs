@@ -14,6 +14,8 @@ use dancu_proto::registry::{
 };
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_testkit::events::Events;
+use dancu_testkit::seeds::seed;
+use dancu_testkit::waiting;
 use hyper::Uri;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
@@ -172,24 +174,12 @@ async fn kill(posting: JoinHandle<()>) {
 }
 
 async fn eventually(what: &str, condition: impl Fn() -> bool) {
-    let deadline = Instant::now() + TIMEOUT;
-    while !condition() {
-        assert!(Instant::now() < deadline, "not within {TIMEOUT:?}: {what}");
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
-}
-
-/// Returns the seed in `DANCU_SEED`, or a random one.
-#[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
-fn seed() -> u64 {
-    let given = std::env::var("DANCU_SEED");
-    given.map_or_else(|_| rand::random(), |seed| seed.parse().expect("DANCU_SEED is a number"))
+    waiting::eventually(what, TIMEOUT, async || condition().then_some(())).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn receiver_that_skips_known_ids_has_the_truth_in_the_end() {
     let seed = seed();
-    println!("repeat: DANCU_SEED={seed} cargo test --lib receiver_that_skips -- --nocapture");
     let events = std::env::var("DANCU_EVENTS").map_or(600, |text| text.parse().expect("a number"));
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
     let (mut registry, certificates) = (Registry::start(random).await, Certificates::new());

@@ -16,7 +16,7 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::PersonRow;
 use dancu_testkit::events::Events;
-use dancu_testkit::fixtures::seed;
+use dancu_testkit::seeds::seed;
 
 use super::super::event_tests::event;
 use super::super::model::Register;
@@ -118,7 +118,7 @@ fn changes(register: &mut Register, write: Life) -> Option<bool> {
 
 #[test]
 fn annulled_mistake_restores_the_register() {
-    let seed = seed("annulled_mistake_restores_the_register");
+    let seed = seed();
     let mut register = Register::default();
     (register.counters.time_ms, register.counters.level) = (NOW_MS, HIGHEST);
     let mut events = Events::new(seed);

@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use Verdict::{InvalidInput, Match, NoMatch, NotAvailable, Unsupported};
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{Address, AgeClaim, EidState, HouseholdRole, PartialDate, TemporaryResidence};
-use dancu_testkit::fixtures::{full_person, missing_person, random_cases};
+use dancu_testkit::fixtures::{full_person, missing_person};
+use dancu_testkit::seeds::random_cases;
 use proptest::prelude::*;
 use unicode_normalization::UnicodeNormalization;
 
@@ -247,7 +248,7 @@ fn eight_pairs_of_communes_fold_alike_in_their_province() {
 }
 
 proptest! {
-    #![proptest_config(random_cases("matching"))]
+    #![proptest_config(random_cases())]
 
     #[test]
     fn own_values_match_in_nfc_and_in_nfd(seed: u64, index in 0u64..1_000_000) {

@@ -12,7 +12,7 @@ use dancu_domain::population::Population;
 use dancu_domain::text::plain;
 use dancu_domain::units;
 use dancu_proto::registry::{Address, PartialDate, Person, UnitEdition};
-use dancu_testkit::fixtures::seed;
+use dancu_testkit::seeds::seed;
 use serde_json::json;
 
 use super::Desk;
@@ -205,7 +205,7 @@ fn in_other_edition(address: &Address) -> Option<Address> {
 #[tokio::test]
 async fn rows_with_mistakes_end_at_the_right_person() {
     let people = std::env::var("DANCU_PEOPLE").map_or(10_000, |people| people.parse().unwrap());
-    let scenario = Scenario::new(seed("check::tests::measurement"), people);
+    let scenario = Scenario::new(seed(), people);
     let list: String = scenario.rows.iter().map(|(.., row)| format!("{}\n", json!(row))).collect();
     let desk = Desk::with("list.ndjson", list);
     for cannot_search in [false, true] {

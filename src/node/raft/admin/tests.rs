@@ -2,96 +2,42 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
 use dancu_domain::level::HIGHEST;
-use dancu_proto::cluster::{AddNodeRequest, Member, NodeRole, NodeState, RemoveNodeRequest};
-use dancu_proto::peer::AdminRequest;
+use dancu_proto::cluster::{Member, NodeRole, NodeState, RemoveNodeRequest};
 use dancu_proto::peer::admin_request::Op;
 use dancu_proto::store::Lineage;
 use dancu_runtime::config::{NodeConfig, Role};
-use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::authority::Authority;
 use dancu_runtime::tls::{Principal, TrustDomain};
 use tempfile::TempDir;
 use tokio::time::Instant;
 
-use crate::raft::{Error, Node, leader};
+use crate::raft::{Error, leader};
+use crate::testing::cluster::{Cluster, deadline, eventually};
 
-fn deadline() -> Instant {
-    Instant::now() + Duration::from_secs(60)
+async fn three_waiting() -> Cluster {
+    Cluster::waiting(3, |_| ()).await
 }
 
-/// Nodes on loopback. The first three are the central nodes c1, c2 and c3.
-struct Site {
-    nodes: Vec<Arc<Node>>,
-    directory: TempDir,
+/// Does the first step of `init` for a node.
+async fn assign_id(site: &Cluster, node: usize) {
+    site.nodes[node].join("earlier".to_owned(), node as u64 + 1, Lineage::default()).await.unwrap();
 }
 
-impl Site {
-    fn empty() -> Self {
-        Self { nodes: Vec::new(), directory: tempfile::tempdir().unwrap() }
+/// Does all steps of `init` except for raising the cluster version.
+async fn initialize(site: &Cluster) {
+    for node in 0..3 {
+        assign_id(site, node).await;
     }
+    let voters = site.nodes.iter().map(|node| (node.member().node_id, node.member()));
+    let voters: std::collections::BTreeMap<_, _> = voters.collect();
+    site.nodes[0].replica().unwrap().raft.initialize(voters).await.unwrap();
+}
 
-    async fn waiting() -> Self {
-        let mut site = Self::empty();
-        for name in ["c1", "c2", "c3"] {
-            site.start(name, Role::Central, None).await;
-        }
-        site
-    }
-
-    /// Starts a node with an empty data directory, and returns its position.
-    async fn start(&mut self, name: &str, role: Role, known_peers: Option<String>) -> usize {
-        self.start_with(name, role, |config| config.known_peers = known_peers).await
-    }
-
-    async fn start_with(&mut self, name: &str, role: Role, change: impl FnOnce(&mut NodeConfig)) -> usize {
-        let data = self.directory.path().join(self.nodes.len().to_string());
-        let mut config = NodeConfig::loopback(name, role, &data);
-        change(&mut config);
-        self.nodes.push(Node::start(config, Arc::new(Metrics::new())).await.unwrap());
-        self.nodes.len() - 1
-    }
-
-    fn address(&self, node: usize) -> String {
-        self.nodes[node].member().peer_address
-    }
-
-    async fn init(&self, at: usize, listed: &[usize]) -> Result<(String, Vec<Member>), Error> {
-        self.nodes[at].init(listed.iter().map(|node| self.address(*node)).collect(), deadline()).await
-    }
-
-    async fn add(&self, peer_address: String) -> Result<Member, Error> {
-        let op = Some(Op::Add(AddNodeRequest { peer_address }));
-        Ok(self.nodes[0].admin(AdminRequest { op }, deadline()).await?.added.unwrap())
-    }
-
-    /// Does the first step of `init` for a node.
-    async fn assign_id(&self, node: usize) {
-        self.nodes[node].join("earlier".to_owned(), node as u64 + 1, Lineage::default()).await.unwrap();
-    }
-
-    /// Does all steps of `init` except for raising the cluster version.
-    async fn initialize(&self) {
-        for node in 0..3 {
-            self.assign_id(node).await;
-        }
-        let voters = self.nodes.iter().map(|node| (node.member().node_id, node.member()));
-        let voters: std::collections::BTreeMap<_, _> = voters.collect();
-        self.nodes[0].replica().unwrap().raft.initialize(voters).await.unwrap();
-    }
-
-    fn level(&self) -> u32 {
-        self.nodes.iter().map(|node| node.replica().unwrap().state.level()).max().unwrap()
-    }
-
-    async fn stop(self) {
-        for node in &self.nodes {
-            node.stop().await;
-        }
-    }
+fn level(site: &Cluster) -> u32 {
+    site.nodes.iter().map(|node| node.replica().unwrap().state.level()).max().unwrap()
 }
 
 #[track_caller]
@@ -102,13 +48,13 @@ fn assert_rejected<T: std::fmt::Debug>(result: Result<T, Error>, expected: &str)
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_init_succeeds_only_for_the_same_nodes() {
-    let mut site = Site::waiting().await;
+    let mut site = three_waiting().await;
     let formed = site.init(0, &[0, 1, 2]).await.unwrap();
     assert_eq!(site.init(0, &[0, 1, 2]).await.unwrap(), formed);
     assert_eq!(site.init(2, &[2, 0, 1]).await.unwrap(), formed);
 
     assert_rejected(site.init(0, &[0]).await, "voters differ from the listed nodes: c1 at");
-    let new = site.start("c4", Role::Central, None).await;
+    let new = site.start("c4", Role::Central).await;
     assert_rejected(site.init(0, &[0, 1, new]).await, "c4 has an empty data directory");
     assert_rejected(site.init(new, &[0, 1, 2]).await, "must contain the node that receives");
     site.add(site.address(new)).await.unwrap();
@@ -119,10 +65,10 @@ async fn repeated_init_succeeds_only_for_the_same_nodes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn init_never_forms_a_second_cluster_from_nodes_that_lost_their_disks() {
-    let mut site = Site::waiting().await;
+    let mut site = three_waiting().await;
     let (cluster_id, _) = site.init(0, &[0, 1, 2]).await.unwrap();
     let survivor = Some(format!("127.0.0.1:1, {}", site.address(2)));
-    let wiped = site.start("c1", Role::Central, survivor).await;
+    let wiped = site.start_with("c1", Role::Central, |config| config.known_peers = survivor).await;
     assert_rejected(site.init(wiped, &[wiped, 1, 2]).await, "`dancu cluster remove c1`");
     assert_rejected(site.init(0, &[wiped]).await, "already formed");
     assert_rejected(site.init(wiped, &[wiped]).await, &format!("holds the data of cluster {cluster_id}"));
@@ -133,34 +79,34 @@ async fn init_never_forms_a_second_cluster_from_nodes_that_lost_their_disks() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn init_continues_after_some_nodes_got_their_ids() {
-    let site = Site::waiting().await;
-    site.assign_id(1).await;
+    let site = three_waiting().await;
+    assign_id(&site, 1).await;
     assert_eq!(site.init(0, &[0, 1, 2]).await.unwrap().0, "earlier");
     site.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn init_continues_after_raft_was_initialized() {
-    let site = Site::waiting().await;
-    site.initialize().await;
+    let site = three_waiting().await;
+    initialize(&site).await;
     assert_eq!(site.init(1, &[0, 1, 2]).await.unwrap().0, "earlier");
-    assert_eq!(site.level(), HIGHEST);
+    assert_eq!(level(&site), HIGHEST);
     site.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_init_does_not_end_a_hold_on_the_cluster_version() {
-    let site = Site::waiting().await;
-    site.initialize().await;
+    let site = three_waiting().await;
+    initialize(&site).await;
     site.nodes[1].replica().unwrap().hold_level(true).await.unwrap();
     site.init(1, &[0, 1, 2]).await.unwrap();
-    assert_eq!(site.level(), 0);
+    assert_eq!(level(&site), 0);
     site.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_inits_form_one_cluster() {
-    let site = Site::waiting().await;
+    let site = three_waiting().await;
     let all = [0, 1, 2];
     let results = tokio::join!(site.init(0, &all), site.init(1, &all), site.init(2, &all));
     let formed = site.init(0, &all).await.unwrap();
@@ -171,9 +117,9 @@ async fn concurrent_inits_form_one_cluster() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_add_changes_nothing() {
-    let mut site = Site::waiting().await;
+    let mut site = three_waiting().await;
     site.init(0, &[0]).await.unwrap();
-    let province = site.start("p1", Role::Provincial, None).await;
+    let province = site.start("p1", Role::Provincial).await;
     // The operator need not spell the address as the node does.
     let address = site.address(province).replace("127.0.0.1", "localhost");
     let (first, second) = tokio::join!(site.add(address.clone()), site.add(address.clone()));
@@ -185,8 +131,7 @@ async fn repeated_add_changes_nothing() {
     assert_eq!(site.add(site.address(province)).await.unwrap(), added);
     assert_eq!(membership(), before);
 
-    let op = Some(Op::Remove(RemoveNodeRequest { node_id: added.node_id }));
-    site.nodes[0].admin(AdminRequest { op }, deadline()).await.unwrap();
+    site.admin(Op::Remove(RemoveNodeRequest { node_id: added.node_id })).await.unwrap();
     assert_rejected(site.add(address).await, "was removed");
     site.init(1, &[1]).await.unwrap();
     assert_rejected(site.add(site.address(1)).await, "belongs to another cluster");
@@ -195,19 +140,15 @@ async fn repeated_add_changes_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn status_reports_a_role_that_differs_from_the_membership() {
-    let mut site = Site::waiting().await;
-    let province = site.start("p1", Role::Provincial, None).await;
+    let mut site = three_waiting().await;
+    let province = site.start("p1", Role::Provincial).await;
     for (position, is_changed) in [(0, false), (province, true)] {
-        site.assign_id(position).await;
+        assign_id(&site, position).await;
         let node = &site.nodes[position];
         let member = Member { role: NodeRole::Central.into(), ..node.member() };
         let voters = std::collections::BTreeMap::from([(member.node_id, member)]);
         node.replica().unwrap().raft.initialize(voters).await.unwrap();
-        let end = deadline();
-        while node.status().state() != NodeState::Leader {
-            assert!(Instant::now() < end, "{:?}", node.status());
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
+        eventually(|| async { node.status().state() == NodeState::Leader }).await;
         let status = node.status();
         assert_eq!(status.problem.contains("set role = \"central\""), is_changed, "{status:?}");
         assert_eq!(status.member.unwrap().role(), NodeRole::Central);
@@ -225,7 +166,7 @@ fn certified<const N: usize>(names: [&str; N]) -> (TempDir, [PathBuf; N]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn init_is_rejected_while_a_known_peer_answers_with_a_tls_error() {
     let ((_new, [central, fresh]), (_old, [stale])) = (certified(["c1", "p2"]), certified(["p1"]));
-    let mut site = Site::empty();
+    let mut site = Cluster::empty();
     for (name, tls) in [("p1", stale), ("p2", fresh)] {
         site.start_with(name, Role::Provincial, |config| config.peer_tls = Some(tls)).await;
     }
@@ -246,7 +187,7 @@ async fn init_is_rejected_while_a_known_peer_answers_with_a_tls_error() {
 async fn status_reports_an_untrusted_certificate_that_open_connections_hide() {
     let names = ["c1", "c2", "c3"];
     let ((_old, folders), (_new, [renewed])) = (certified(names), certified(["c3"]));
-    let mut site = Site::empty();
+    let mut site = Cluster::empty();
     for (name, tls) in names.into_iter().zip(&folders) {
         site.start_with(name, Role::Central, |config| config.peer_tls = Some(tls.clone())).await;
     }
@@ -281,7 +222,7 @@ async fn status_reports_an_untrusted_certificate_that_open_connections_hide() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn status_reports_a_node_without_an_audit_log() {
-    let mut site = Site::empty();
+    let mut site = Cluster::empty();
     for is_enabled in [true, false] {
         let node = site.start_with("c1", Role::Central, |config| config.audit.enabled = is_enabled).await;
         site.init(node, &[node]).await.unwrap();

@@ -1,5 +1,5 @@
-//! Serves the methods that can return a *receipt*, a signed record of the response (see [`dancu_store::receipt`]). If the request asks
-//! for one, the node takes these steps:
+//! Serves the methods that can return a *receipt*, a signed record of the response (see [`dancu_store::receipt`]). If the request
+//! asks for one, the node takes these steps:
 //!
 //! 1. It checks that it can sign a receipt for this method, so that a request that must fail costs no guess.
 //! 2. It runs the method, and builds the receipt from the request and the response.

@@ -21,7 +21,6 @@ mod write_audit;
 mod write_log;
 mod write_log_failover;
 
-use std::future::Future;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -40,7 +39,6 @@ use dancu_proto::registry::{
 use dancu_runtime::config::{HistoryConfig, LimitsConfig, NodeConfig, Role};
 use dancu_runtime::metrics::Metrics;
 use futures::stream;
-use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
@@ -54,9 +52,8 @@ use tonic_types::StatusExt;
 
 use crate::raft::Node;
 use crate::service::{self, ServeError};
-
-/// The longest wait for any condition.
-const TIMEOUT: Duration = Duration::from_secs(60);
+pub(super) use crate::testing::cluster::eventually;
+use crate::testing::cluster::{Cluster, TIMEOUT};
 
 /// A node and its server.
 pub(super) struct Server {
@@ -66,7 +63,8 @@ pub(super) struct Server {
     channel: Channel,
     stop: oneshot::Sender<()>,
     serving: JoinHandle<Result<(), ServeError>>,
-    folder: TempDir,
+    /// The first node is `node`.
+    cluster: Cluster,
 }
 
 impl Server {
@@ -80,11 +78,10 @@ impl Server {
     }
 
     async fn waiting_as(limits: LimitsConfig, adjust: impl FnOnce(&mut NodeConfig)) -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let metrics = Arc::new(Metrics::new());
-        let mut config = NodeConfig::loopback("node1", Role::Central, folder.path());
-        adjust(&mut config);
-        let node = Node::start(config, metrics.clone()).await.unwrap();
+        let mut cluster = Cluster::empty();
+        cluster.start_with("node1", Role::Central, adjust).await;
+        let node = cluster.nodes[0].clone();
+        let metrics = node.metrics().clone();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());
         let (stop, stopped) = oneshot::channel::<()>();
@@ -95,7 +92,7 @@ impl Server {
             }
         });
         let channel = Channel::from_shared(address.clone()).unwrap().connect().await.unwrap();
-        Self { node, metrics, address, channel, stop, serving, folder }
+        Self { node, metrics, address, channel, stop, serving, cluster }
     }
 
     /// A cluster of one node, ready to serve.
@@ -156,14 +153,6 @@ impl Server {
         self.stop.send(()).unwrap();
         tokio::time::timeout(TIMEOUT, self.serving).await.expect("the server ends").unwrap().unwrap();
         self.node.shutdown().await;
-    }
-}
-
-pub(super) async fn eventually<F: Future<Output = bool>>(condition: impl Fn() -> F) {
-    let deadline = Instant::now() + TIMEOUT;
-    while !condition().await {
-        assert!(Instant::now() < deadline, "it did not come to pass within {TIMEOUT:?}");
-        tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
 

@@ -8,7 +8,7 @@ use dancu_runtime::config::{AuditConfig, Role};
 use dancu_runtime::metrics::Metrics;
 
 use super::*;
-use crate::raft::Node;
+use crate::testing::cluster::Cluster;
 use dancu_store::audit::{Audit, Owner};
 use dancu_store::receipt;
 use dancu_store::storage::data_dir::Identity;
@@ -214,9 +214,13 @@ async fn running_node_encrypts_the_directory_of_an_earlier_release_and_reports_i
         let (data, key) = (folder.path().join("data"), folder.path().join("master.key"));
         unpack(SEALED_VALUES, &data);
         write_atomically(&key, format!("{OLD:02x}").repeat(32).as_bytes()).unwrap();
-        let mut config = NodeConfig::loopback("central-1", Role::Central, &data);
-        (config.encryption.key_file, config.audit.enabled) = (Some(key), has_audit);
-        let node = Node::start(config, Arc::new(Metrics::new())).await.unwrap();
+        let mut cluster = Cluster::empty();
+        let adjust = |config: &mut NodeConfig| {
+            (config.data_dir, config.encryption.key_file) = (data.clone(), Some(key));
+            config.audit.enabled = has_audit;
+        };
+        cluster.start_with("central-1", Role::Central, adjust).await;
+        let node = &cluster.nodes[0];
         let (deadline, status) = (Instant::now() + TIMEOUT, || node.status().encryption.unwrap());
         while status().state() != EncryptionState::Encrypted {
             assert!(Instant::now() < deadline && status().problem.is_empty(), "{:?}", status());

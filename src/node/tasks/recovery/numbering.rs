@@ -68,7 +68,7 @@ fn number_at(now_ms: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use dancu_testkit::fixtures::random_cases;
+    use dancu_testkit::seeds::random_cases;
     use proptest::prelude::*;
 
     use super::*;
@@ -111,7 +111,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(random_cases("recovery::numbering"))]
+        #![proptest_config(random_cases())]
 
         #[test]
         fn start_is_above_everything_known_and_exact_in_json(

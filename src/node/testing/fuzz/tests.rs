@@ -156,11 +156,8 @@ fn address_space() -> u64 {
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
 fn stored_and_mutated_inputs_violate_no_property() {
-    let seed: u64 = std::env::var("DANCU_SEED").map_or_else(|_| rand::random(), |seed| seed.parse().unwrap());
-    println!("repeat: DANCU_SEED={seed} cargo test --lib stored_and_mutated_inputs -- --nocapture");
-    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let mut rng = ChaCha8Rng::seed_from_u64(dancu_testkit::seeds::seed());
     for (target, check) in TARGETS {
         let (began, before) = (Instant::now(), address_space());
         let mut inputs: Vec<_> =

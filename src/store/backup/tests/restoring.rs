@@ -60,7 +60,7 @@ async fn is_covered(source: &Source, name: &str, target: Target) -> bool {
 
 #[tokio::test]
 async fn damaged_object_costs_nothing_if_others_can_replace_it() {
-    let seed = seed("damaged_object_costs_nothing");
+    let seed = seed();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let (folder, text) = (tempfile::tempdir().unwrap(), PrivateKey::generate().unwrap());
     let key = || PrivateKey::parse(&text).unwrap();

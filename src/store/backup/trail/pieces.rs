@@ -142,7 +142,7 @@ pub(super) fn replaced(pieces: &[Piece]) -> Vec<Piece> {
 
 #[cfg(test)]
 mod tests {
-    use dancu_testkit::fixtures::random_cases;
+    use dancu_testkit::seeds::random_cases;
     use proptest::prelude::*;
 
     use super::*;
@@ -192,7 +192,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(random_cases("backup::trail::pieces"))]
+        #![proptest_config(random_cases())]
 
         #[test]
         fn two_nodes_that_delete_replaced_pieces_lose_no_record_and_no_checkpoint(

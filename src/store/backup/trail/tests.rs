@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dancu_proto::registry::{AccessRecord, AuditGap};
 use dancu_proto::store::{Fork, Lineage};
-use dancu_testkit::fixtures::seed;
+use dancu_testkit::seeds::seed;
 use object_store::memory::InMemory;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
@@ -297,7 +297,7 @@ async fn node_without_contact_to_a_central_node_does_not_make_the_trail_look_fre
 
 #[tokio::test]
 async fn two_nodes_that_restart_and_lose_objects_end_up_with_the_whole_trail() {
-    let first_seed = seed("backup::trail");
+    let first_seed = seed();
     for seed in first_seed..first_seed.saturating_add(8) {
         let (backup, mut cluster) = (Backup::new(), Cluster::default());
         let mut rng = ChaCha8Rng::seed_from_u64(seed);

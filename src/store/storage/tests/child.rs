@@ -148,7 +148,7 @@ pub(super) fn receive(run: &Run, id: LogId, state: &StateStore) -> Result<Snapsh
 fn runs_a_script() {
     let Ok(folder) = std::env::var(FOLDER) else { return };
     let run = Run(PathBuf::from(folder));
-    let script = Script::new(super::seed());
+    let script = Script::new(dancu_testkit::seeds::given().unwrap());
     let data = DataDir::open(&run.data(), "node-1").unwrap();
     data.join(identity()).unwrap();
     let node = Some(Node::open(&run));

@@ -179,17 +179,9 @@ fn folder() -> PathBuf {
     if memory.is_dir() { memory } else { std::env::temp_dir() }
 }
 
-/// The seed of `DANCU_SEED`, or a random one.
-#[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
-fn seed() -> u64 {
-    std::env::var("DANCU_SEED")
-        .map_or_else(|_| rand::random(), |seed| seed.parse().expect("DANCU_SEED is a number"))
-}
-
 #[test]
 fn node_killed_at_any_failpoint_keeps_its_promises() {
-    let seed = seed();
-    println!("repeat: DANCU_SEED={seed} cargo test --lib node_killed_at_any_failpoint -- --nocapture");
+    let seed = dancu_testkit::seeds::seed();
     let scenario = Scenario::new(seed);
     let whole = scenario.run(Kill(None), 0);
     let passes: Vec<u64> = serde_json::from_slice(&fs::read(whole.passes()).unwrap()).unwrap();

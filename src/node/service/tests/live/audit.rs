@@ -124,7 +124,7 @@ impl Server {
     }
 
     fn audit_folder(&self) -> std::path::PathBuf {
-        audit::folder(self.folder.path(), 1)
+        audit::folder(&self.cluster.configs[0].data_dir, 1)
     }
 }
 

@@ -17,49 +17,42 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::{AllocateNode, Command, Entry, LogId, Vote, command, reply};
 use dancu_runtime::config::{LimitsConfig, NodeConfig, Role};
-use dancu_runtime::metrics::Metrics;
 use futures::{poll, stream};
 use prost::Message as _;
-use tempfile::TempDir;
 use tokio::time::Instant;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 use tonic_health::pb::health_check_response::ServingStatus;
 
-use super::{Server, TIMEOUT, eventually, key};
+use super::{Server, eventually, key};
 use crate::raft::peer::auth;
 use crate::raft::{Error, Node, ReadMode};
+use crate::testing::cluster::Cluster;
 
-/// A provincial node that is waiting for a cluster, and its data directory.
-async fn waiting(name: &str) -> (TempDir, Arc<Node>) {
-    waiting_as(name, Role::Provincial).await
-}
-
-async fn waiting_as(name: &str, role: Role) -> (TempDir, Arc<Node>) {
-    let folder = tempfile::tempdir().unwrap();
-    let config = NodeConfig::loopback(name, role, folder.path());
-    let node = Node::start(config, Arc::new(Metrics::new())).await.unwrap();
-    (folder, node)
+/// Starts another node beside a server. It waits for a cluster.
+async fn waiting(server: &mut Server, name: &str, role: Role) -> Arc<Node> {
+    let position = server.cluster.start(name, role).await;
+    server.cluster.nodes[position].clone()
 }
 
 /// An interrupted request leaves an assigned id without a node. Found by the simulation.
 #[tokio::test]
 async fn interrupted_add_node_completes_on_retry() {
-    let server = Server::ready(LimitsConfig::default()).await;
+    let mut server = Server::ready(LimitsConfig::default()).await;
     let op = command::Op::AllocateNode(AllocateNode { name: "node2".to_owned() });
     let context = RequestContext { request_id: "broke-off".to_owned(), ..RequestContext::default() };
     let command = Command { context: Some(context), op: Some(op), ..Command::default() };
     let allocated = server.node.write(command, Instant::now() + Duration::from_secs(30)).await.unwrap();
     assert_eq!(allocated.reply, Some(reply::Reply::NodeId(2)));
 
-    let (_folder, node) = waiting("node2").await;
+    let node = waiting(&mut server, "node2", Role::Provincial).await;
     let request = || AddNodeRequest { peer_address: node.member().peer_address };
     let added = server.admin().add_node(request()).await.unwrap().into_inner().member.unwrap();
     assert_eq!(added.node_id, 3, "an id is given once");
     assert_ne!(node.status().state(), NodeState::Waiting);
 
     // A member's name cannot be reused.
-    let (_other_folder, other) = waiting("node2").await;
+    let other = waiting(&mut server, "node2", Role::Provincial).await;
     let request = AddNodeRequest { peer_address: other.member().peer_address };
     let refused = server.admin().add_node(request).await.unwrap_err();
     assert!(refused.message().contains("node 3 has this name"), "{refused}");
@@ -70,39 +63,25 @@ async fn interrupted_add_node_completes_on_retry() {
 /// Otherwise the cluster would stay in joint consensus, and permanently need a quorum of both voter sets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unfinished_change_of_voters_is_completed() {
-    let server = Server::ready(LimitsConfig::default()).await;
-    let folder = tempfile::tempdir().unwrap();
-    let mut config = NodeConfig::loopback("node2", Role::Central, folder.path());
-    let node = Node::start(config.clone(), Arc::new(Metrics::new())).await.unwrap();
-    let peer_address = node.member().peer_address;
-    config.peer_listen = peer_address.parse().unwrap();
-    server.admin().add_node(AddNodeRequest { peer_address }).await.unwrap();
+    let mut cluster = Cluster::formed(1, |_| ()).await;
+    let second = cluster.start("c2", Role::Central).await;
+    cluster.add(cluster.address(second)).await.unwrap();
 
     // The request is cancelled while its first entry waits for the new voter.
-    node.stop().await;
-    drop(node);
-    let change = async || server.node.replica().unwrap().raft.change_membership([1, 2], true).await.is_ok();
+    cluster.nodes[second].stop().await;
+    let leader = cluster.nodes[0].clone();
+    let change = async || leader.replica().unwrap().raft.change_membership([1, 2], true).await.is_ok();
     tokio::select! {
         done = change() => panic!("a voter that does not run has agreed: {done}"),
-        () = eventually(|| async { server.node.status().voter_change.is_some() }) => {}
+        () = eventually(|| async { leader.status().voter_change.is_some() }) => {}
     }
     let expected = VoterChange { before: vec![1], after: vec![1, 2] };
-    assert_eq!(server.node.status().voter_change, Some(expected));
+    assert_eq!(leader.status().voter_change, Some(expected));
 
-    let started = async {
-        loop {
-            match Node::start(config.clone(), Arc::new(Metrics::new())).await {
-                Ok(node) => break node,
-                // The stopped node's last task still holds the data directory.
-                Err(_) => tokio::task::yield_now().await,
-            }
-        }
-    };
-    let node = tokio::time::timeout(TIMEOUT, started).await.expect("the folder is free");
-    let is_finished = |node: &Node| node.status().voter && node.status().voter_change.is_none();
-    eventually(|| async { is_finished(&server.node) && is_finished(&node) }).await;
-    node.stop().await;
-    server.shutdown().await;
+    cluster.start_again(second).await;
+    let is_finished = |node: &Arc<Node>| node.status().voter && node.status().voter_change.is_none();
+    eventually(|| async { cluster.nodes.iter().all(is_finished) }).await;
+    cluster.stop().await;
 }
 
 /// Injects a fault into a node as soon as it has joined, so that it never votes.
@@ -115,9 +94,9 @@ async fn breaks_when_joining(node: &Node) {
 
 #[tokio::test]
 async fn failed_init_names_the_missing_nodes() {
-    let server = Server::waiting(LimitsConfig::default()).await;
-    let (_folder2, node2) = waiting_as("node2", Role::Central).await;
-    let (_folder3, node3) = waiting_as("node3", Role::Central).await;
+    let mut server = Server::waiting(LimitsConfig::default()).await;
+    let node2 = waiting(&mut server, "node2", Role::Central).await;
+    let node3 = waiting(&mut server, "node3", Role::Central).await;
     let all = [&server.node, &node2, &node3];
     let peer_addresses = all.map(|node| node.member().peer_address).to_vec();
     let init = server.node.init(peer_addresses, Instant::now() + Duration::from_secs(2));
@@ -137,8 +116,8 @@ async fn failed_init_names_the_missing_nodes() {
 /// that as an error.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopped_node_sends_no_more_read_rounds() {
-    let server = Server::ready(LimitsConfig::default()).await;
-    let (_folder, node) = waiting("node2").await;
+    let mut server = Server::ready(LimitsConfig::default()).await;
+    let node = waiting(&mut server, "node2", Role::Provincial).await;
     let request = AddNodeRequest { peer_address: node.member().peer_address };
     server.admin().add_node(request).await.unwrap();
     let read = async || node.read(ReadMode::Linearizable, Instant::now() + Duration::from_secs(30)).await;
@@ -151,8 +130,8 @@ async fn stopped_node_sends_no_more_read_rounds() {
 /// The removed node never receives the entry that removes it. It learns of the removal by asking the other nodes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn removed_node_refuses_at_once_with_the_reason() {
-    let server = Server::ready(LimitsConfig::default()).await;
-    let (_folder, node) = waiting("node2").await;
+    let mut server = Server::ready(LimitsConfig::default()).await;
+    let node = waiting(&mut server, "node2", Role::Provincial).await;
     let request = AddNodeRequest { peer_address: node.member().peer_address };
     let added = server.admin().add_node(request).await.unwrap().into_inner().member.unwrap();
     eventually(|| async { node.readiness().is_ok() }).await;
@@ -190,8 +169,8 @@ async fn removed_node_refuses_at_once_with_the_reason() {
 /// Otherwise a provincial node could depose the leader with a higher term, and write arbitrary entries.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn provincial_node_neither_leads_nor_votes() {
-    let server = Server::ready(LimitsConfig::default()).await;
-    let (_folder, node) = waiting("node2").await;
+    let mut server = Server::ready(LimitsConfig::default()).await;
+    let node = waiting(&mut server, "node2", Role::Provincial).await;
     let request = AddNodeRequest { peer_address: node.member().peer_address };
     let added = server.admin().add_node(request).await.unwrap().into_inner().member.unwrap();
     let address = format!("http://{}", server.node.member().peer_address);

@@ -17,7 +17,7 @@ async fn full_disk_of_the_audit_log_makes_the_node_unready_until_there_is_room()
     read().await.unwrap();
     let log = server.node.audit().unwrap().log().unwrap();
     let next = dancu_store::audit::log::segments::name(log.segments().size());
-    let next = server.folder.path().join("audit/1").join(format!("{next}.tmp"));
+    let next = server.cluster.configs[0].data_dir.join("audit/1").join(format!("{next}.tmp"));
     std::os::unix::fs::symlink("/dev/full", &next).unwrap();
     read().await.unwrap_err();
     let serves = async |service: &str| server.health(service).await == Ok(ServingStatus::Serving);

@@ -12,7 +12,7 @@ use crate::service::tests::http2::{
 /// A server announces the end of a connection (GOAWAY) and accepts calls until the client has confirmed it (RFC 9113, 6.8).
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn call_during_goaway_is_answered_and_recorded() {
-    let Server { node, address, stop, serving, folder: _folder, .. } =
+    let Server { node, address, stop, serving, cluster: _cluster, .. } =
         Server::ready(LimitsConfig::default()).await;
     let mut client = TcpStream::connect(address.trim_start_matches("http://")).await.unwrap();
     client.write_all(&hello()).await.unwrap();

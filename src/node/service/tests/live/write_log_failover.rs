@@ -9,7 +9,7 @@ use dancu_proto::WRITE_LOG;
 use dancu_proto::store::Command;
 use dancu_proto::store::command::Op;
 use dancu_testkit::events::Events;
-use dancu_testkit::fixtures::seed;
+use dancu_testkit::seeds::seed;
 use futures::StreamExt;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
@@ -25,18 +25,6 @@ type Acknowledged = BTreeMap<String, u64>;
 
 fn within(time: Duration) -> tokio::time::Instant {
     tokio::time::Instant::now() + time
-}
-
-/// Starts a node as soon as its predecessor has released the data directory.
-async fn start(config: &NodeConfig) -> Arc<Node> {
-    let deadline = Instant::now() + TIMEOUT;
-    loop {
-        match Node::start(config.clone(), Arc::new(Metrics::new())).await {
-            Ok(node) => return node,
-            Err(error) => assert!(Instant::now() < deadline, "{error}"),
-        }
-        tokio::task::yield_now().await;
-    }
 }
 
 /// Sends a command to one node after another until it is answered, and then once more, as if that reply had been lost.
@@ -110,21 +98,14 @@ async fn check(node: &Node, acknowledged: &Acknowledged) -> bytes::Bytes {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn every_acknowledged_write_has_exactly_one_record_after_failovers() {
-    let (folder, seed) = (tempfile::tempdir().unwrap(), seed("write_log_failover"));
+    let seed = seed();
     let (mut random, mut events) = (ChaCha8Rng::seed_from_u64(seed), Events::new(seed).enumerate());
-    let (mut configs, mut nodes) = (Vec::new(), Vec::new());
-    for name in ["node1", "node2", "node3"] {
-        let mut config = NodeConfig::loopback(name, Role::Central, &folder.path().join(name));
+    let mut cluster = Cluster::formed(3, |config| {
         (config.raft.keep_entries, config.raft.catch_up_mb, config.raft.check_every_entries) = (0, 0, 2);
-        let node = start(&config).await;
-        config.peer_listen = node.member().peer_address.parse().unwrap();
-        configs.push(config);
-        nodes.push(node);
-    }
-    let addresses = nodes.iter().map(|node| node.member().peer_address).collect();
-    nodes[0].init(addresses, within(TIMEOUT)).await.unwrap();
+    })
+    .await;
     eventually(|| async {
-        nodes.iter().all(|node| node.replica().is_ok_and(|it| it.state.level() >= STANDING))
+        cluster.nodes.iter().all(|node| node.replica().is_ok_and(|it| it.state.level() >= STANDING))
     })
     .await;
 
@@ -138,28 +119,26 @@ async fn every_acknowledged_write_has_exactly_one_record_after_failovers() {
             (command, random.random_range(0..3))
         });
         let commands = commands.collect();
-        let (applied, stopped) = round(&nodes, commands, random.random_range(1..WRITES_PER_ROUND / 3)).await;
+        let (applied, stopped) =
+            round(&cluster.nodes, commands, random.random_range(1..WRITES_PER_ROUND / 3)).await;
         acknowledged.extend(applied);
-        drop(nodes.remove(stopped));
         // The others purge the entries that the stopped node has missed.
-        for node in &nodes {
+        for node in (0..3).filter(|node| *node != stopped).map(|node| &cluster.nodes[node]) {
             let index = node.trigger_snapshot(within(TIMEOUT)).await.unwrap();
             let purged = || node.replica().unwrap().log.purged().is_some_and(|id| id.index + 1 >= index);
             eventually(|| async { purged() }).await;
         }
-        nodes.insert(stopped, start(&configs[stopped]).await);
+        cluster.start_again(stopped).await;
         let mut roots = BTreeSet::new();
-        for node in &nodes {
+        for node in &cluster.nodes {
             roots.insert(check(node, &acknowledged).await);
         }
         assert_eq!(roots.len(), 1, "all central nodes sign the same log");
-        installed += nodes[stopped].metrics().snapshots_installed_total.get();
+        installed += cluster.nodes[stopped].metrics().snapshots_installed_total.get();
     }
     assert!(
         installed > 0 && acknowledged.len() > WRITES_PER_ROUND,
         "{installed} snapshots, {acknowledged:?}"
     );
-    for node in nodes {
-        node.stop().await;
-    }
+    cluster.stop().await;
 }

@@ -16,7 +16,7 @@ use dancu_domain::policy::Licence;
 use dancu_proto::registry::{AccessPolicy, LegalBasis, Operation, PersonField, RequestContext};
 use dancu_proto::store::{BeginCluster, ConfirmRecovery};
 use dancu_runtime::machine::now_ms;
-use dancu_testkit::fixtures::seed;
+use dancu_testkit::seeds::seed;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 
@@ -374,7 +374,7 @@ async fn cluster_from_an_outdated_copy_neither_loses_nor_revives_tokens() {
 
 #[tokio::test]
 async fn random_sequence_of_restores_keeps_identifiers_and_tokens() {
-    let mut rng = ChaCha8Rng::seed_from_u64(seed("random_sequence_of_restores"));
+    let mut rng = ChaCha8Rng::seed_from_u64(seed());
     let step = |_| {
         let [from, cluster, state, to] = [(); 4].map(|()| rng.random_range(0..60));
         let restore = Step::Restore { from, cluster, state: rng.random_ratio(3, 4).then_some(state), to };

@@ -1,25 +1,26 @@
 //! Tests that a restore brings back the audit trail, and records what it lacks.
 
 use std::net::TcpListener;
-use std::time::Duration;
 
 use dancu_domain::level::HIGHEST;
-use dancu_proto::cluster::{AddNodeRequest, PromoteRequest};
-use dancu_proto::peer::{AdminRequest, admin_request};
+use dancu_proto::cluster::PromoteRequest;
+use dancu_proto::peer::admin_request::Op;
 use dancu_proto::registry::{AccessRecord, AuditGap, LogCoverage};
 use dancu_runtime::config::AuditConfig;
+use dancu_testkit::waiting;
 use tokio::time::Instant;
 
 use super::*;
 use crate::raft::Node;
+use crate::testing::cluster::{Cluster, TIMEOUT};
 use dancu_store::audit::{self, Audit};
 use dancu_store::backup::trail::TrailArchiver;
-use dancu_store::testing::memory_logs::{Cluster, ORIGIN};
+use dancu_store::testing::memory_logs::{self, ORIGIN};
 
 /// Adds the audit logs of node 1, and of a node 7 that the registry's backup does not know.
 async fn add_trail(dir: &Path) {
     let source = source(dir).await;
-    let mut cluster = Cluster::default();
+    let mut cluster = memory_logs::Cluster::default();
     cluster.log(1).grow(30).sign().grow(2);
     cluster.log(7).grow(4).sign();
     cluster
@@ -111,29 +112,20 @@ fn diverged_write_log_is_not_appended() {
     assert_eq!(own.recorded_writes(), 2);
 }
 
-const TIMEOUT: Duration = Duration::from_secs(60);
-
-async fn eventually<T>(mut probe: impl AsyncFnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + TIMEOUT;
-    loop {
-        if let Some(found) = probe().await {
-            return found;
-        }
-        assert!(Instant::now() < deadline, "it did not happen within {TIMEOUT:?}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-}
-
-async fn admin(leader: &Node, op: admin_request::Op) {
-    let request = AdminRequest { op: Some(op) };
-    eventually(async || leader.admin(request.clone(), Instant::now() + TIMEOUT).await.ok()).await;
+async fn eventually<T>(probe: impl AsyncFnMut() -> Option<T>) -> T {
+    waiting::eventually("the restored cluster", TIMEOUT, probe).await
 }
 
 /// Starts a node, and adds it to the cluster.
-async fn add(leader: &Node, config: NodeConfig) -> Arc<Node> {
-    let node = Node::start(config, Arc::default()).await.unwrap();
-    admin(leader, admin_request::Op::Add(AddNodeRequest { peer_address: node.member().peer_address })).await;
-    node
+async fn add(
+    cluster: &mut Cluster,
+    name: &str,
+    role: Role,
+    adjust: impl FnOnce(&mut NodeConfig),
+) -> Arc<Node> {
+    let node = cluster.start_with(name, role, adjust).await;
+    eventually(async || cluster.add(cluster.address(node)).await.ok()).await;
+    cluster.nodes[node].clone()
 }
 
 /// The records that a node has searched in each log of a former member, and the first position of each gap.
@@ -156,13 +148,14 @@ async fn restored_trail_reaches_a_new_central_node_and_the_next_backup() {
     let mut config = config(dir.path());
     config.peer_listen = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let (restored, noted) = restore(&config, &old, Target::Newest, |_| ()).await.unwrap();
-    let first = Node::start(config, Arc::default()).await.unwrap();
+    let mut cluster = Cluster::empty();
+    cluster.start_with(&config.name.clone(), config.role, |restored| *restored = config).await;
+    let first = cluster.nodes[0].clone();
     let expected = vec![(1, 32, vec![32]), (2, 0, vec![0]), (3, 0, vec![0]), (7, 4, vec![4])];
     assert_eq!(eventually(async || searched(&first).await).await, expected);
 
-    let second =
-        add(&first, NodeConfig::loopback("central-10", Role::Central, &dir.path().join("second"))).await;
-    admin(&first, admin_request::Op::Promote(PromoteRequest { node_id: 9 })).await;
+    let second = add(&mut cluster, "central-10", Role::Central, |_| ()).await;
+    eventually(async || cluster.admin(Op::Promote(PromoteRequest { node_id: 9 })).await.ok()).await;
     eventually(async || searched(&second).await.filter(|found| *found == expected)).await;
     for node in [&first, &second] {
         // The restored state has no checkpoint of this log.
@@ -170,12 +163,13 @@ async fn restored_trail_reaches_a_new_central_node_and_the_next_backup() {
         assert_eq!(checkpoint.map(|it| it.size), Some(30));
     }
 
-    let (data, to) = (dir.path().join("province"), tempfile::tempdir().unwrap());
-    let mut writer = NodeConfig::loopback("province-1", Role::Provincial, &data);
-    writer.backup.to = Some(to.path().display().to_string());
-    (writer.backup.key, writer.backup.log_every_ms) = (Some(old.key().public().to_string()), 100);
+    let to = tempfile::tempdir().unwrap();
     second.audit().unwrap().record(AccessRecord::default()).unwrap();
-    let writer = add(&first, writer).await;
+    let writer = add(&mut cluster, "province-1", Role::Provincial, |writer| {
+        writer.backup.to = Some(to.path().display().to_string());
+        (writer.backup.key, writer.backup.log_every_ms) = (Some(old.key().public().to_string()), 100);
+    })
+    .await;
     let place = Place::open(to.path().to_str().unwrap()).unwrap();
     let archive = Archive::of(&place, &restored.identity.cluster_id, &old.key().public());
     eventually(async || {
@@ -184,7 +178,10 @@ async fn restored_trail_reaches_a_new_central_node_and_the_next_backup() {
             .then_some(())
     })
     .await;
-    assert!(!audit::folder(&data, 1).exists(), "a provincial node stores no other logs");
+    assert!(
+        !audit::folder(&cluster.configs[2].data_dir, 1).exists(),
+        "a provincial node stores no other logs"
+    );
     for node in [writer, second, first] {
         node.stop().await;
     }

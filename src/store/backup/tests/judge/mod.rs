@@ -27,16 +27,13 @@ mod node;
 mod store;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::thread;
 use std::time::Duration;
 
 use dancu_proto::store::{BackupBase, BackupSegment};
 use dancu_sha256::{Sha256, hex};
+use dancu_testkit::seeds::{search, seeds};
 use object_store::ObjectStoreExt as _;
 use object_store::path::Path;
-use parking_lot::Mutex;
 use prost::Message as _;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
@@ -365,37 +362,9 @@ fn run(seed: u64, bug: InjectedBug) -> Result<(), String> {
     judged.map_err(|why| format!("seed {seed}: {why}"))
 }
 
-/// The number in an environment variable.
-fn env_number(name: &str) -> Option<u64> {
-    std::env::var(name).ok().map(|value| value.parse().unwrap_or_else(|_| panic!("{name} is no number")))
-}
-
-/// `DANCU_SEED` runs one seed. `DANCU_SEEDS` runs that many, starting from a random one. Without either, the seeds are fixed.
 #[test]
 fn backup_never_says_more_than_it_holds() {
-    if let Some(seed) = env_number("DANCU_SEED") {
-        return run(seed, InjectedBug::None).unwrap();
-    }
-    #[expect(clippy::disallowed_methods, reason = "a wider search tries other seeds each time")]
-    let (first, many) =
-        env_number("DANCU_SEEDS").map_or((1, SEEDS), |many| (u64::from(rand::random::<u32>()), many));
-    let (next, failures) = (AtomicU64::new(first), Arc::new(Mutex::new(Vec::new())));
-    let work = || {
-        loop {
-            let seed = next.fetch_add(1, Ordering::Relaxed);
-            if seed >= first + many || !failures.lock().is_empty() {
-                return;
-            }
-            failures.lock().extend(run(seed, InjectedBug::None).err());
-        }
-    };
-    thread::scope(|scope| {
-        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(work);
-        }
-    });
-    let failures = failures.lock();
-    assert!(failures.is_empty(), "{}; DANCU_SEED=.. repeats it", failures.join("\n"));
+    search(seeds(SEEDS), |seed| run(seed, InjectedBug::None));
 }
 
 #[test]

@@ -160,14 +160,9 @@ impl Run {
 }
 
 #[test]
-#[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
 fn random_histories_match_the_model() {
-    let fixed = std::env::var("DANCU_SEED").ok().map(|seed| seed.parse().expect("DANCU_SEED is a number"));
-    let seeds = fixed.map_or_else(|| (0..4).map(|_| rand::random()).collect(), |seed| vec![seed]);
-    for seed in seeds {
-        println!(
-            "repeat with: DANCU_SEED={seed} cargo test --lib random_histories_match_the_model -- --nocapture"
-        );
+    for _run in 0..4 {
+        let seed = dancu_testkit::seeds::seed();
         let mut run = Run::new(seed);
         for _step in 0..200 {
             run.step();

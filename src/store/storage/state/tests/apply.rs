@@ -35,7 +35,7 @@ fn large_call_is_split_into_several_writes() {
 
 #[test]
 fn same_log_gives_the_same_bytes_however_it_is_grouped() {
-    let mut rng = seeded("apply::same_log_gives_the_same_bytes_however_it_is_grouped");
+    let mut rng = seeded();
     let log = random_log(&mut rng, 400);
     let log = compacting(&mut rng, &log);
     let (one_by_one, grouped) = (Disk::new(), Disk::new());
@@ -66,7 +66,7 @@ fn same_log_gives_the_same_bytes_however_it_is_grouped() {
 
 #[test]
 fn replay_after_a_crash_gives_the_same_state() {
-    let mut rng = seeded("apply::replay_after_a_crash_gives_the_same_state");
+    let mut rng = seeded();
     // Enough data for RocksDB to flush on its own, triggered by different tables.
     let log = random_log(&mut rng, 1_500);
     let log = compacting(&mut rng, &log);

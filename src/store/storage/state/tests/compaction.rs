@@ -180,7 +180,7 @@ fn aliases_in_sight(store: &StateStore) -> BTreeSet<Vec<u8>> {
 
 #[test]
 fn compaction_deletes_aliases_of_deleted_versions() {
-    let mut rng = seeded("compaction::compaction_deletes_aliases_of_deleted_versions");
+    let mut rng = seeded();
     let log = random_log(&mut rng, 300);
     let log = compacting(&mut rng, &log);
     let disk = Disk::new();
@@ -272,7 +272,7 @@ fn named(view: &StateView, given: &str) -> Vec<PersonRow> {
 /// restarted, loses data that was not on disk, and is replaced by its own snapshot.
 #[test]
 fn remaining_revisions_read_the_same_after_compaction() {
-    let mut rng = seeded("compaction::remaining_revisions_read_the_same_after_compaction");
+    let mut rng = seeded();
     let log = with_merges(&mut rng, 160);
     let compacting = compacting(&mut rng, &log);
     let (whole, mut disk) = (Disk::new(), Disk::new());
@@ -332,7 +332,7 @@ fn remaining_revisions_read_the_same_after_compaction() {
 /// The model of `property` agrees: no version that it needs is deleted.
 #[test]
 fn people_at_each_remaining_revision_match_the_model() {
-    let mut rng = seeded("compaction::people_at_each_remaining_revision_match_the_model");
+    let mut rng = seeded();
     // Sometimes all compactions of a log run before there is anything to delete; then the next log is tried.
     let logs = std::iter::repeat_with(|| {
         let log = random_log(&mut rng, 120);

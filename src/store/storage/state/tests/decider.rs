@@ -73,7 +73,7 @@ fn entry_of(decided: &Decided) -> Entry {
 /// were in flight, and also on nodes that write many entries at once.
 #[test]
 fn entries_decided_ahead_match_their_commands() {
-    let mut rng = seeded("decider::entries_decided_ahead_match_their_commands");
+    let mut rng = seeded();
     for with_compaction in [false, true] {
         let mut log = random_log(&mut rng, 150);
         if with_compaction {

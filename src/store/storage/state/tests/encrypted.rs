@@ -111,7 +111,7 @@ pub(super) fn filled(byte: u8, entries: &[Entry]) -> Disk {
 
 #[test]
 fn encrypted_state_equals_an_unencrypted_one_and_shows_no_personal_id() {
-    let log = random_log(&mut seeded("encrypted::encrypted_state_equals_an_unencrypted_one"), 200);
+    let log = random_log(&mut seeded(), 200);
     let (hidden, clear) = (filled(1, &log.entries), filled(0, &log.entries));
     drop((snapshot(&hidden), snapshot(&clear)));
     assert!(shows_personal_ids(&clear) && !shows_personal_ids(&hidden));
@@ -124,7 +124,7 @@ fn encrypted_state_equals_an_unencrypted_one_and_shows_no_personal_id() {
 
 #[test]
 fn snapshots_pass_between_nodes_with_other_keys_or_none_and_carry_no_key() {
-    let log = random_log(&mut seeded("encrypted::snapshots_pass_between_nodes"), 120);
+    let log = random_log(&mut seeded(), 120);
     let expected = fingerprint(&filled(0, &log.entries).store);
     for chain in [[1, 2, 3], [1, 0, 2], [0, 1, 0]] {
         let mut from = filled(chain[0], &log.entries[..80]);
@@ -142,7 +142,7 @@ fn snapshots_pass_between_nodes_with_other_keys_or_none_and_carry_no_key() {
 
 #[test]
 fn transfer_resumes_only_files_that_are_under_the_active_key() {
-    let from = filled(1, &random_log(&mut seeded("encrypted::transfer_resumes_only_files"), 80).entries);
+    let from = filled(1, &random_log(&mut seeded(), 80).entries);
     let sent = snapshot(&from);
     for (old, new, resumes) in [(2, 2, true), (0, 2, false), (2, 3, false)] {
         let to = disk(old);
@@ -162,7 +162,7 @@ fn transfer_resumes_only_files_that_are_under_the_active_key() {
 
 #[test]
 fn file_that_is_received_again_gets_another_key_stream() {
-    let from = filled(0, &random_log(&mut seeded("encrypted::file_that_is_received_again"), 20).entries);
+    let from = filled(0, &random_log(&mut seeded(), 20).entries);
     let (sent, to) = (snapshot(&from), disk(1));
     let table = sent.manifest().files.iter().position(|file| file.name.ends_with(".sst")).unwrap();
     let listed = &sent.manifest().files[table];
@@ -187,7 +187,7 @@ fn file_that_is_received_again_gets_another_key_stream() {
 
 #[test]
 fn key_that_is_set_or_changed_later_covers_every_file() {
-    let log = random_log(&mut seeded("encrypted::key_that_is_set_or_changed_later"), 300);
+    let log = random_log(&mut seeded(), 300);
     let expected = fingerprint(&filled(0, &log.entries).store);
     for (old, new) in [(0, 1), (1, 2)] {
         let disk = filled(old, &log.entries[..290]);
@@ -208,8 +208,7 @@ fn key_that_is_set_or_changed_later_covers_every_file() {
 
 #[test]
 fn rewriting_asks_for_a_snapshot_before_the_old_one_keeps_too_much() {
-    let mut disk =
-        filled(0, &random_log(&mut seeded("encrypted::rewriting_asks_for_a_snapshot"), 1500).entries);
+    let mut disk = filled(0, &random_log(&mut seeded(), 1500).entries);
     drop(snapshot(&disk));
     disk = restarted(disk, 0, 1);
     while step(&disk.store) != Rewrite::NeedsSnapshot {}
@@ -219,7 +218,7 @@ fn rewriting_asks_for_a_snapshot_before_the_old_one_keeps_too_much() {
 
 #[test]
 fn rewriting_waits_for_a_stale_snapshot_in_use_and_deletes_an_abandoned_transfer() {
-    let log = random_log(&mut seeded("encrypted::rewriting_waits_for_a_stale_snapshot"), 40);
+    let log = random_log(&mut seeded(), 40);
     let (from, disk) = (filled(0, &log.entries), filled(0, &log.entries[..30]));
     let sent = snapshot(&from);
     send_part(&sent, &mut disk.store.receive(sent.offer()).unwrap(), 0.5);

@@ -69,7 +69,7 @@ fn eventful(rng: &mut ChaCha8Rng, count: usize) -> (Disk, Log) {
 
 #[test]
 fn scans_return_every_change_once_in_order() {
-    let mut rng = seeded("feed::scans_return_every_change_once_in_order");
+    let mut rng = seeded();
     let (disk, _) = eventful(&mut rng, 200);
     let (view, applied) = (disk.store.view(), disk.store.applied());
     let first = applied.first_revision;
@@ -94,7 +94,7 @@ fn scans_return_every_change_once_in_order() {
 
 #[test]
 fn scan_starts_no_earlier_than_the_history() {
-    let mut rng = seeded("feed::scan_starts_no_earlier_than_the_history");
+    let mut rng = seeded();
     let (disk, mut log) = eventful(&mut rng, 200);
     let (view, first) = (disk.store.view(), disk.store.applied().first_revision);
     let gone = |view: &StateView, after| match view.changes_after(after, ALL) {
@@ -179,7 +179,7 @@ fn scan_of_another_reader_ends_within_the_view() {
 
 #[test]
 fn pages_of_people_are_the_register_as_of_one_revision() {
-    let mut rng = seeded("feed::pages_of_people_are_the_register_as_of_one_revision");
+    let mut rng = seeded();
     let (disk, _) = eventful(&mut rng, 200);
     let (now, applied) = (disk.store.view(), disk.store.applied());
     for revision in

@@ -84,7 +84,7 @@ fn as_of_a_revision_or_an_instant() {
 
 #[test]
 fn instant_resolves_to_the_last_revision_written_by_then() {
-    let mut rng = seeded("history::instant_resolves_to_the_last_revision_written_by_then");
+    let mut rng = seeded();
     let (mut log, disk) = (Log::default(), Disk::new());
     let (mut time_ms, mut people, mut written) = (1_000, 0, vec![(0, 0)]);
     for _ in 0..300 {

@@ -16,7 +16,7 @@ pub(super) fn transfer(from: &Disk, to: &Disk) -> Snapshot {
 
 #[test]
 fn readers_of_the_old_generation_can_finish() {
-    let mut rng = seeded("install::readers_of_the_old_generation_can_finish");
+    let mut rng = seeded();
     let log = random_log(&mut rng, 300);
     let (ahead, behind) = (Disk::new(), Disk::new());
     ahead.store.apply(&log.entries).unwrap();
@@ -54,7 +54,7 @@ fn replies_survive_the_snapshot() {
 
 #[test]
 fn older_snapshot_changes_nothing() {
-    let mut rng = seeded("install::older_snapshot_changes_nothing");
+    let mut rng = seeded();
     let log = random_log(&mut rng, 120);
     let (ahead, other) = (Disk::new(), Disk::new());
     other.store.apply(&log.entries[..80]).unwrap();

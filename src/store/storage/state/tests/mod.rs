@@ -300,15 +300,8 @@ pub(in crate::storage) fn fingerprint(store: &StateStore) -> (Digest, Vec<u8>) {
     (store.digest().unwrap(), store.applied().chain_hash.to_vec())
 }
 
-/// A random generator with the seed of `DANCU_SEED`, or a new one; prints how to repeat the run.
-#[expect(clippy::disallowed_methods, reason = "a seed that is printed")]
-pub(in crate::storage) fn seeded(test: &str) -> ChaCha8Rng {
-    let seed = match std::env::var("DANCU_SEED") {
-        Ok(seed) => seed.parse().expect("DANCU_SEED is a number"),
-        Err(_) => rand::rng().random::<u64>(),
-    };
-    eprintln!("repeat: DANCU_SEED={seed} cargo test --lib storage::state::tests::{test}");
-    ChaCha8Rng::seed_from_u64(seed)
+pub(in crate::storage) fn seeded() -> ChaCha8Rng {
+    ChaCha8Rng::seed_from_u64(dancu_testkit::seeds::seed())
 }
 
 /// A log of `entries` entries that create and change people, some with the same CMND numbers.

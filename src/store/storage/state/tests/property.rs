@@ -68,7 +68,7 @@ pub(super) fn follow(
 
 #[test]
 fn every_revision_matches_the_model() {
-    let mut rng = seeded("property::every_revision_matches_the_model");
+    let mut rng = seeded();
     let log = random_log(&mut rng, 120);
     let mut disk = Some(Disk::new());
     let versions = follow(&log, |entry| {
@@ -118,7 +118,7 @@ pub(super) fn check(view: &StateView, people: &BTreeMap<u64, Facts>, revision: u
 
 #[test]
 fn every_history_matches_the_revisions() {
-    let mut rng = seeded("property::every_history_matches_the_revisions");
+    let mut rng = seeded();
     let log = random_log(&mut rng, 100);
     let disk = Disk::new();
     disk.store.apply(&log.entries).unwrap();

@@ -49,7 +49,7 @@ fn needs_value_keys(disk: &Disk) -> bool {
 
 #[test]
 fn unsealing_survives_crashes_and_leaves_no_sealed_value() {
-    let mut rng = seeded("sealed::unsealing_survives_crashes");
+    let mut rng = seeded();
     let log = random_log(&mut rng, 60);
     let expected = fingerprint(&filled(0, &log.entries).store);
     let mut disk = old_node(&log.entries, 1);
@@ -75,7 +75,7 @@ fn unsealing_survives_crashes_and_leaves_no_sealed_value() {
 
 #[test]
 fn unsealing_overwrites_no_concurrent_change() {
-    let log = random_log(&mut seeded("sealed::unsealing_overwrites_no_concurrent_change"), 200);
+    let log = random_log(&mut seeded(), 200);
     let disk = old_node(&log.entries[..60], 1);
     std::thread::scope(|scope| {
         scope.spawn(|| assert!(finishes(&disk.store)));
@@ -89,7 +89,7 @@ fn unsealing_overwrites_no_concurrent_change() {
 
 #[test]
 fn snapshot_of_an_old_node_needs_its_keys_until_it_is_unsealed() {
-    let log = random_log(&mut seeded("sealed::snapshot_of_an_old_node"), 40);
+    let log = random_log(&mut seeded(), 40);
     let old = old_node(&log.entries, 0);
     let sent = old.store.snapshot().unwrap();
     for byte in [0, 1] {
@@ -121,7 +121,7 @@ fn snapshot_of_an_old_node_needs_its_keys_until_it_is_unsealed() {
 
 #[test]
 fn value_that_fails_to_decrypt_is_damage_and_is_kept_with_its_key() {
-    let disk = old_node(&random_log(&mut seeded("sealed::value_that_fails_to_decrypt"), 40).entries, 1);
+    let disk = old_node(&random_log(&mut seeded(), 40).entries, 1);
     let people = stored(&disk.store, Table::Person);
     let ((key, intact), moved) = (&people[0], &people[1].1);
     let put = |value: &[u8]| {

@@ -49,7 +49,7 @@ fn send(
 
 #[test]
 fn snapshot_has_the_state_at_its_freeze() {
-    let mut rng = seeded("snapshots::snapshot_has_the_state_at_its_freeze");
+    let mut rng = seeded();
     let (disk, mut log, _) = with_snapshot(&mut rng);
     let print = fingerprint(&disk.store);
     let frozen = disk.store.freeze().unwrap();
@@ -69,7 +69,7 @@ fn snapshot_has_the_state_at_its_freeze() {
 
 #[test]
 fn snapshot_is_durable_and_the_state_is_never_behind_it() {
-    let mut rng = seeded("snapshots::snapshot_is_durable_and_the_state_is_never_behind_it");
+    let mut rng = seeded();
     let (disk, _, snapshot) = with_snapshot(&mut rng);
     let crashed = disk.crashed();
     assert_eq!(crashed.store.snapshot().unwrap().manifest(), snapshot.manifest());
@@ -83,7 +83,7 @@ fn snapshot_is_durable_and_the_state_is_never_behind_it() {
 
 #[test]
 fn older_snapshot_is_deleted_with_its_last_reader() {
-    let mut rng = seeded("snapshots::older_snapshot_is_deleted_with_its_last_reader");
+    let mut rng = seeded();
     let (disk, mut log, first) = with_snapshot(&mut rng);
     let folder = first.folder().to_owned();
     disk.store.apply(&[log.blank()]).unwrap();
@@ -100,7 +100,7 @@ fn older_snapshot_is_deleted_with_its_last_reader() {
 
 #[test]
 fn unfinished_files_are_deleted_at_the_next_start() {
-    let mut rng = seeded("snapshots::unfinished_files_are_deleted_at_the_next_start");
+    let mut rng = seeded();
     let (disk, _, snapshot) = with_snapshot(&mut rng);
     let frozen = disk.store.freeze().unwrap();
     let crashed = disk.crashed();
@@ -113,7 +113,7 @@ fn unfinished_files_are_deleted_at_the_next_start() {
 
 #[test]
 fn checksums_of_unchanged_files_are_reused() {
-    let mut rng = seeded("snapshots::checksums_of_unchanged_files_are_reused");
+    let mut rng = seeded();
     let (disk, mut log, first) = with_snapshot(&mut rng);
     apply_one(&disk.store, log.one(create(person(999_999, "An"))));
     let second = disk.store.freeze().unwrap().finish().unwrap();
@@ -128,7 +128,7 @@ fn checksums_of_unchanged_files_are_reused() {
 
 #[test]
 fn transfer_survives_any_number_of_interruptions() {
-    let mut rng = seeded("snapshots::transfer_survives_any_number_of_interruptions");
+    let mut rng = seeded();
     let (disk, _, snapshot) = with_snapshot(&mut rng);
     let mut other = Disk::new();
     let mut attempts = 0;
@@ -151,7 +151,7 @@ fn transfer_survives_any_number_of_interruptions() {
 
 #[test]
 fn damaged_file_is_deleted_and_sent_again() {
-    let mut rng = seeded("snapshots::damaged_file_is_deleted_and_sent_again");
+    let mut rng = seeded();
     let (disk, _, snapshot) = with_snapshot(&mut rng);
     let other = Disk::new();
     let mut incoming = other.store.receive(snapshot.manifest().clone()).unwrap();
@@ -186,7 +186,7 @@ fn damaged_file_is_deleted_and_sent_again() {
 
 #[test]
 fn unfinished_transfer_is_not_a_snapshot() {
-    let mut rng = seeded("snapshots::unfinished_transfer_is_not_a_snapshot");
+    let mut rng = seeded();
     let (_disk, _, snapshot) = with_snapshot(&mut rng);
     let other = Disk::new();
     let mut incoming = other.store.receive(snapshot.manifest().clone()).unwrap();
@@ -198,7 +198,7 @@ fn unfinished_transfer_is_not_a_snapshot() {
 
 #[test]
 fn chunks_must_be_consecutive_and_the_last_transfer_wins() {
-    let mut rng = seeded("snapshots::chunks_must_be_consecutive_and_the_last_transfer_wins");
+    let mut rng = seeded();
     let (_disk, _, snapshot) = with_snapshot(&mut rng);
     let other = Disk::new();
     let mut first = other.store.receive(snapshot.manifest().clone()).unwrap();
@@ -233,7 +233,7 @@ fn shared(one: &Snapshot, other: &Snapshot) -> Vec<(usize, usize)> {
 
 #[test]
 fn transfer_continues_with_a_newer_snapshot() {
-    let mut rng = seeded("snapshots::transfer_continues_with_a_newer_snapshot");
+    let mut rng = seeded();
     let mut reused = 0;
     for _ in 0..5 {
         let (disk, mut log, first) = with_snapshot(&mut rng);
@@ -260,7 +260,7 @@ fn transfer_continues_with_a_newer_snapshot() {
 
 #[test]
 fn undamaged_files_of_the_receivers_own_snapshot_are_not_sent() {
-    let mut rng = seeded("snapshots::undamaged_files_of_the_receivers_own_snapshot_are_not_sent");
+    let mut rng = seeded();
     let (disk, mut log, first) = with_snapshot(&mut rng);
     let other = Disk::new();
     let mut incoming = other.store.receive(first.manifest().clone()).unwrap();

@@ -31,6 +31,7 @@ use dancu_proto::registry::{
     Address, Feed, FeedCursor, FindPersonsResponse, FollowRequest, FollowResponse, PutFeedRequest,
     UnitEdition, VerifyReceiptRequest, VerifyResponse,
 };
+use dancu_testkit::seeds::{repeat, seeds};
 use prost::Message as _;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -464,41 +465,26 @@ async fn change(server: &Server, uid: u64, person: Person, path: &str) -> Result
     Ok(changed.into_inner().written.unwrap().record_revision)
 }
 
-/// Returns the first seed and the number of seeds. `DANCU_SEED` runs one seed. `DANCU_SEEDS` runs that many, starting at a random
-/// one. Without either, the seeds are fixed.
-#[expect(clippy::disallowed_methods, reason = "a wider search tries other seeds each time")]
-fn seeds(by_default: u64) -> (u64, u64) {
-    let given = |name: &str| std::env::var(name).ok().map(|value| value.parse::<u64>().unwrap());
-    match (given("DANCU_SEED"), given("DANCU_SEEDS")) {
-        (Some(seed), _) => (seed, 1),
-        (_, Some(many)) => (u64::from(rand::random::<u32>()), many),
-        _ => (1, by_default),
-    }
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn licence_tells_no_field_that_it_does_not_name() {
-    let (first, many) = seeds(SEEDS);
+    let seeds = seeds(SEEDS);
+    let (first, many) = (seeds.start, seeds.end - seeds.start);
     let mut registers = Registers::ready().await;
     let (mut limits, mut leak) = (BTreeMap::<_, u64>::new(), None);
     let found = REGRESSION_SEEDS.into_iter().filter(|_| many >= SEEDS);
-    for seed in found.chain(first..first + many) {
+    for seed in found.chain(seeds) {
         match registers.search(seed).await {
             Ok(None) => continue,
             Ok(Some(limit)) => *limits.entry(limit).or_default() += 1,
             Err(found) => {
-                leak = Some(found);
+                leak = Some(format!("{found}\n{}", repeat(seed)));
                 break;
             }
         }
         registers.level().await;
     }
     println!("{many} seeds from {first}: {limits:?}, {} methods", registers.asked.len());
-    assert!(
-        leak.is_none(),
-        "{}\nrepeat it: DANCU_SEED=.. scripts/test --lib -E 'test(licence_tells_no_field)'",
-        leak.unwrap_or_default()
-    );
+    assert!(leak.is_none(), "{}", leak.unwrap_or_default());
     if many >= SEEDS {
         assert!(limits.contains_key(REFUSED), "no write was refused: {limits:?}");
         assert!(registers.by_token > 100, "tokens led to {} answers", registers.by_token);

@@ -333,18 +333,19 @@ fn aimed(about: &About, is_of_past: bool, random: &mut ChaCha8Rng) -> Vec<Questi
 async fn licence_tells_no_protected_data_without_the_right() {
     const SECRETS: [Secret; 5] =
         [Secret::Whereabouts, Secret::Past, Secret::Whereabouts, Secret::Mark, Secret::Past];
-    let (first, many) = seeds(SEEDS);
-    let (all, mut served): (Vec<u64>, u64) = ((first..first + many).collect(), 0);
+    let (seeds, mut served) = (seeds(SEEDS), 0);
+    let (first, many) = (seeds.start, seeds.end - seeds.start);
     // The history tells the mark, so these seeds share no registries with those that may read it.
     let (of_mark, others): (Vec<u64>, Vec<u64>) =
-        all.into_iter().partition(|seed| SECRETS[*seed as usize % SECRETS.len()] == Secret::Mark);
+        seeds.partition(|seed| SECRETS[*seed as usize % SECRETS.len()] == Secret::Mark);
     for seeds in others.chunks(SEEDS_PER_PAIR).chain(of_mark.chunks(SEEDS_PER_PAIR)) {
         let registers = Registers::without_people().await;
         for &seed in seeds {
             let secret = SECRETS[seed as usize % SECRETS.len()];
-            served += registers.search_protected(secret, seed).await.unwrap_or_else(|leak| {
-                panic!("seed {seed}, {secret:?}: {leak}\nrepeat it: DANCU_SEED={seed} scripts/test --lib -E 'test(licence_tells_no_protected)'")
-            });
+            served += registers
+                .search_protected(secret, seed)
+                .await
+                .unwrap_or_else(|leak| panic!("seed {seed}, {secret:?}: {leak}\n{}", repeat(seed)));
         }
         for server in registers.servers {
             server.shutdown().await;

@@ -237,16 +237,13 @@ impl Registers {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn licence_tells_no_past_standing_or_token_that_it_does_not_cover() {
     const SECRETS: [Secret; 4] = [Secret::Past, Secret::Standing, Secret::Holder, Secret::Merge];
-    let (first, many) = seeds(SEEDS);
     let registers = Registers::ready().await;
     let mut served = BTreeMap::<_, u64>::new();
-    for seed in first..first + many {
+    for seed in seeds(SEEDS) {
         let secret = SECRETS[seed as usize % SECRETS.len()];
         match registers.search_for(secret, seed).await {
             Ok(count) => *served.entry(secret).or_default() += count,
-            Err(leak) => panic!(
-                "{leak}\nrepeat it: DANCU_SEED={seed} scripts/test --lib -E 'test(licence_tells_no_past)'"
-            ),
+            Err(leak) => panic!("{leak}\n{}", repeat(seed)),
         }
     }
     assert!(served.values().all(|count| *count > 0), "some secrets were not tested: {served:?}");
