@@ -1,6 +1,8 @@
 """Compiles a use of every public path in rustdoc's JSON against a build of the library. Run by scripts/check-paths.
 
-    python released_paths.py dancu.json libdancu.rmeta
+    python released_paths.py DIRECTORY libdancu.rmeta
+
+DIRECTORY has a JSON file for each crate of the workspace.
 """
 
 import json
@@ -13,20 +15,40 @@ import tempfile
 INFERENCE = {"E0282", "E0283", "E0284", "E0790"}
 KEYWORDS = {"type", "move", "match", "use", "ref", "in", "where", "final", "override"}
 
-crate = json.loads(pathlib.Path(sys.argv[1]).read_text())
+
+class Crate:
+    """The JSON of one crate. An item's number is valid only within it."""
+
+    def __init__(self, file):
+        self.json = json.loads(file.read_text())
+        paths = self.json["paths"].items()
+        self.numbers = {(*it["path"], it["kind"]): number for number, it in paths if it["crate_id"] == 0}
+
+    def item(self, number):
+        return self.json["index"].get(str(number))
+
+    def definition(self, number):
+        """The crate that defines an item, and the item. The item is None if that crate is not in the workspace."""
+        if found := self.item(number):
+            return self, found
+        summary = self.json["paths"].get(str(number))
+        if summary is None or summary["path"][0] not in crates:
+            return None, None
+        crate = crates[summary["path"][0]]
+        return crate, crate.json["index"][crate.numbers[(*summary["path"], summary["kind"])]]
+
+
+crates = {file.stem: Crate(file) for file in pathlib.Path(sys.argv[1]).glob("dancu*.json")}
 library = pathlib.Path(sys.argv[2])
-
-
-def item(number):
-    return crate["index"].get(str(number))
 
 
 def escaped(name):
     return f"r#{name}" if name in KEYWORDS else name
 
 
-def members(path, kind, inner):
+def members(crate, path, kind, inner):
     """Uses of the variants, fields, inherent methods and trait items of a type or trait."""
+    item = crate.item
     if kind == "trait":
         for member in map(item, inner["items"]):
             if "function" in member["inner"] or "assoc_const" in member["inner"]:
@@ -45,28 +67,28 @@ def members(path, kind, inner):
                 yield f"const _: fn() = || {{ let _ = {path}::{escaped(member['name'])}; }};"
 
 
-def uses(module, path):
-    """Uses of everything public in a module, through re-exports too."""
-    for child in map(item, module["inner"]["module"]["items"]):
-        name = child["name"]
-        if "use" in child["inner"]:
-            export = child["inner"]["use"]
-            name, child = export["name"], item(export["id"])
+def uses(crate, item, path):
+    """Uses of everything public in a module, type or trait, through re-exports too."""
+    ((kind, inner),) = item["inner"].items()
+    if kind in ("struct", "enum", "trait"):
+        yield from members(crate, path, kind, inner)
+    if kind != "module":
+        return
+    for child in map(crate.item, inner["items"]):
+        owner, name = crate, child["name"]
+        if export := child["inner"].get("use"):
+            (owner, child), name = crate.definition(export["id"]), export["name"]
             if export["is_glob"]:
-                yield from uses(child, path)
+                yield from uses(owner, child, path)
                 continue
         named = f"{path}::{escaped(name)}"
         yield f"use {named} as _;"
-        if child is None:  # An item of another crate.
-            continue
-        ((kind, inner),) = child["inner"].items()
-        if kind == "module":
-            yield from uses(child, named)
-        elif kind in ("struct", "enum", "trait"):
-            yield from members(named, kind, inner)
+        if child is not None:
+            yield from uses(owner, child, named)
 
 
-lines = sorted(set(uses(item(crate["root"]), "dancu")))
+root = crates["dancu"]
+lines = sorted(set(uses(root, root.item(root.json["root"]), "dancu")))
 with tempfile.TemporaryDirectory() as directory:
     rustc = ["rustc", "-", "--edition=2024", "--crate-type=lib", "--emit=metadata", "--out-dir", directory, "--cap-lints=allow"]
     rustc += ["--error-format=json", "--extern", f"dancu={library}", "-L", f"dependency={library.parent}"]
