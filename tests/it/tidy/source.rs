@@ -96,6 +96,10 @@ pub fn all_text() -> Vec<Source> {
 }
 
 fn collect(place: &Path, paths: &mut Vec<PathBuf>) {
+    // The target of a link is checked under its own name.
+    if place.is_symlink() {
+        return;
+    }
     if place.is_file() {
         paths.push(place.to_path_buf());
     }
