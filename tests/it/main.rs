@@ -65,6 +65,7 @@ mod officers;
 mod people;
 mod register_desk;
 mod register_tools;
+mod release_check;
 mod standing;
 mod support_bundle;
 mod tidy;

@@ -2,7 +2,6 @@
 # Creates the virtual environment $venv in the cache directory, once, with the packages in requirements.txt. Source this file
 # after scripts/lib.sh.
 # shellcheck disable=SC2154
-venv=$cache_dir/python-$(sha256sum tests/python/requirements.txt | cut -c 1-16)
 if [ ! -e "$venv/complete" ]; then
     step "installing the Python packages"
     rm -rf "$venv"
