@@ -8,7 +8,8 @@ use dancu_harness::dev::{Dev, base_port};
 use dancu_harness::{TIMEOUT, people};
 use serde_json::Value;
 
-/// The linker drops the public test hooks because no command calls them. Cargo features exclude the others.
+/// The linker drops the public test hooks because no command calls them. Cargo features exclude the others. This
+/// binary shares tokio with the unit tests, so `scripts/check` and `scripts/package` look for tokio's test clock in what is shipped.
 #[test]
 fn optimised_binary_has_no_test_hooks() {
     let contains = |text: &str| {
@@ -18,7 +19,7 @@ fn optimised_binary_has_no_test_hooks() {
     assert!(contains("the store has stopped"), "the search is blind");
     // A workspace-wide debug build has the features of all unit tests.
     if !cfg!(debug_assertions) {
-        for hook in ["there is none to falsify", "DANCU_FAILPOINT", "time is already frozen"] {
+        for hook in ["there is none to falsify", "DANCU_FAILPOINT"] {
             assert!(!contains(hook), "{hook}");
         }
     }
