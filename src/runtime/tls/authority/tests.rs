@@ -44,7 +44,7 @@ fn every_change_is_durable_on_return() {
     durable("issue again", &|| drop(open().issue(&Principal::node("revoked"), &[], 10).unwrap()));
     for step in [Step::Announce, Step::Switch, Step::Finish] {
         durable("replace", &|| {
-            drop(Authority::replace(root.path(), TrustDomain::Peers, step, (1000, 10)).unwrap())
+            drop(Authority::replace(root.path(), TrustDomain::Peers, step, (1000, 10)).unwrap());
         });
     }
 }
