@@ -12,6 +12,7 @@ use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::machine;
 use dancu_store::storage::data_dir::Identity;
 use dancu_store::storage::error::StorageError;
+use dancu_ui::cluster::diagnosis::former_cluster;
 use dancu_ui::connect::Connect;
 use dancu_ui::language::tr;
 use dancu_ui::output::{Output, asked, grouped, table};
@@ -240,6 +241,9 @@ async fn confirm(connect: &Connect, yes: bool, output: &Output) -> Result<ExitCo
         let text = "this cluster was neither recovered nor restored: agencies are served, and there is nothing to confirm";
         return Err(Failure::Input(text.to_owned()));
     }
+    if let Some(warning) = former_cluster(&client.status(false).await?.nodes) {
+        dancu_ui::errln!("{warning}\n");
+    }
     let asks = recovery.confirmed_at_ms == 0 && !yes;
     if asks {
         dancu_ui::errln!("{}\n", lost_text(&recovery));
@@ -271,7 +275,7 @@ fn lost_text(recovery: &ReadRecoveryResponse) -> String {
     text.push_str(LOST_TOKENS);
     if recovery.lost_changes.is_empty() {
         text.push_str(
-            "The changes lost with the other nodes are unknown. Check first whether the last hour had protections of people,\n\
+            "The changes lost with the other nodes are unknown. Check first whether the time since that revision had protections of people,\n\
              suspensions of agencies, removed policies, withdrawn consents, revoked papers, deaths, missing people, deactivated records,\n\
              locked eID accounts or canceled personal ids, and make them again: without them, the earlier state holds.",
         );

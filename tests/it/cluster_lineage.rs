@@ -129,8 +129,8 @@ async fn join(cluster: &mut Cluster, province: usize) -> String {
     joined["cluster_id"].as_str().unwrap().to_owned()
 }
 
-/// The old quorum returns while the new leader is stopped. It serves only clients that have not seen the new cluster, and it
-/// stops serving once the new leader runs.
+/// The old quorum returns while the new leader is stopped. It serves only clients that have not seen the new cluster. The new
+/// leader reports it, and fences only a voter without a quorum.
 async fn old_majority_returns(cluster: &mut Cluster, cluster_id: &str) {
     cluster.node(LEFT).kill().unwrap();
     for i in [0, 1] {
@@ -146,9 +146,19 @@ async fn old_majority_returns(cluster: &mut Cluster, cluster_id: &str) {
     let (_, reason, _) = api::refusal(api::registry(&former).read_person(knowing).await);
     assert_eq!(reason, "OTHER_CLUSTER");
     cluster.restart(LEFT).await;
-    for i in [0, 1] {
-        is_fenced(cluster, i).await;
+    eventually("the old quorum to refuse", TIMEOUT, async || {
+        cluster.fleet.nodes[LEFT].log_tail(50).contains("still has a quorum").then_some(())
+    })
+    .await;
+    let (code, out, _) =
+        command::run(["cluster", "status", "--check", "-e", &cluster.node(LEFT).client_address()]);
+    assert!(code == 1 && out.contains("STILL RUNNING on central-1, central-2"), "{out}");
+    api::registry(&former).read_person(request()).await.unwrap();
+    for i in [1, LEFT] {
+        cluster.node(i).kill().unwrap();
     }
+    cluster.restart(LEFT).await;
+    is_fenced(cluster, 0).await;
     cluster.node(0).start().unwrap();
     let refused = cluster.node(0).wait_serving(TIMEOUT).unwrap_err().to_string();
     assert!(refused.contains("its cluster has ended"), "{refused}");

@@ -43,7 +43,7 @@ use crate::raft::timers::Timers;
 use crate::raft::types::Raft;
 use crate::raft::{age, identify, leader, status, stores, trimming, voter_change};
 use crate::tasks::archiving::{self, Archiving};
-use crate::tasks::fencing::{self, ContactTime};
+use crate::tasks::fencing::{self, FormerVoters};
 use crate::tasks::{audit_sync, encryption, receipts, retention, scrub};
 use dancu_store::audit::Audit;
 use dancu_store::receipt::Keyring;
@@ -98,8 +98,8 @@ pub struct Replica {
     pub installing: Installing,
     /// The result of this node's contact with the voters.
     pub contact: Contact,
-    /// How long this node has been in uninterrupted contact with a quorum.
-    pub contact_time: ContactTime,
+    /// The voters of the replaced cluster that are still running.
+    pub(crate) former_voters: FormerVoters,
     /// Locks for operations that run one at a time.
     pub locks: Locks,
     /// Canceled before Raft stops, so that callers stop waiting, because openraft reports abandoned calls as errors.
@@ -180,7 +180,7 @@ impl Replica {
             receiving: Receiving::default(),
             installing: Installing::default(),
             contact: Contact::default(),
-            contact_time: ContactTime::default(),
+            former_voters: FormerVoters::default(),
             locks: Locks::default(),
             levels: Levels::new(config),
             proposer: Proposer::start(&context, config.raft.clone(), stopping.clone()),

@@ -219,6 +219,7 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         levels: Some(replica.level_status()),
         removed: replica.contact.is_removed(),
         awaits_confirmation: replica.state.view().policies().awaits_confirmation(),
+        running_former_voters: replica.former_voters.running(),
         persons: applied.persons,
         round_trips: round_trips(replica),
         stall: replica.stalls.current().filter(|_| replica.in_service().is_ok()),

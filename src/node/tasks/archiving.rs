@@ -291,6 +291,11 @@ async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
             replica.metrics.set_background("backup", None);
             return;
         }
+        // A test restore often has a copy of production's settings, and must leave no archive that could be restored by mistake.
+        if !replica.is_confirmed() {
+            archiving.record("nothing is backed up before `dancu recover confirm`".to_owned(), false);
+            continue;
+        }
         let before = keeper.as_ref().map(Archiver::newest_ms);
         let done = step(&replica, archiving, &mut keeper).await;
         replica.metrics.set_background("backup", keeper.as_ref().and_then(Archiver::writing));

@@ -1,36 +1,34 @@
-//! Fencing: stops the voters of the old cluster after a recovery, so that the old and the new cluster never serve at the same
-//! time.
+//! Fencing: stops the leftover voters of a cluster that a recovery or a restore has replaced, so that they never form a quorum
+//! again.
 //!
-//! A *recovery* creates a new cluster from one surviving node after quorum was lost. The new leader then sends `Peer.Fence` to
-//! each voter of the old cluster every few seconds, until that voter gives a final response:
+//! The new leader asks the former voters every few seconds which cluster they belong to, and reports those that still run in the
+//! old one. Two rules keep it from stopping production:
 //!
-//! - A voter that has been cut off from the old cluster's quorum stops serving permanently, but keeps its data. An operator can
-//!   move it to the new cluster with `dancu recover join`.
-//! - A voter refuses to stop if it has been in uninterrupted contact with a quorum since before the recovery. In that case the
-//!   old cluster is healthy, and the recovery was a mistake, which must not stop it. The voter and the new leader both log an
-//!   error.
+//! 1. **A copy is inert until it is confirmed.** The leader sends `Peer.Fence` only after `dancu recover confirm`.
+//! 2. **A live quorum never gives way.** It may have acknowledged writes that the new cluster lacks, so only an operator can choose
+//!    between the two. After one such refusal, the leader fences no other voter either.
 //!
-//! **Authorization.** A voter accepts `Peer.Fence` only from a node that the old cluster's membership lists as *central*
-//! (eligible to vote). The other nodes, called *provincial*, are always learners, and must not be able to shut down the cluster.
-//! If the surviving node was provincial, the old voters therefore keep serving, and the new leader logs a message that asks
-//! operators to stop them.
+//! A fenced voter stops serving permanently, but keeps its data. `dancu recover join` moves it to the new cluster.
 //!
-//! Unreachable nodes and nodes that run an earlier release are not fenced either. Even without fencing, a node of the old cluster
-//! rejects clients that have already used the new cluster (see `service::lineage`).
+//! **Authorization.** A voter accepts `Peer.Fence` only from a node that the old cluster's membership lists as central. A provincial
+//! node must not be able to shut down the cluster, so after a recovery from one, an operator has to stop the old voters.
+//!
+//! Even without fencing, a node of the old cluster rejects clients that have already used the new one (see `service::lineage`).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use dancu_proto::cluster::Member;
+use dancu_proto::cluster::{Member, NodeState};
 use dancu_proto::peer::{FenceRequest, FenceResponse};
-use dancu_proto::store::{Lineage, Recovery};
-use dancu_runtime::machine::now_ms;
+use dancu_proto::store::Recovery;
+use dancu_store::testing::defect::{self, Defect};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use tonic::Code;
+use tonic::{Code, Status};
 
+use crate::raft::leader;
 use crate::raft::peer::channel::To;
 use crate::raft::peer::client;
 use crate::raft::replica::{Replica, upgrade_after};
@@ -38,147 +36,181 @@ use crate::raft::replica::{Replica, upgrade_after};
 /// Interval of the task.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// A node that has not completed a ReadIndex round for this long counts as isolated. An election takes less time.
-const ISOLATED: Duration = Duration::from_secs(30);
+/// How long a voter tries to reach its quorum before it responds. It must be below the timeout of the call.
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Maximum clock skew between two machines.
-const MAX_SKEW: Duration = Duration::from_secs(60);
+/// A voter gives way only after it has been without a quorum for this long. An election takes less time.
+const ISOLATED: Duration = Duration::from_secs(10);
 
-/// When this node's current period of uninterrupted contact with a quorum began.
+/// The names of the former voters that still run in the old cluster. Only the leader knows them.
 #[derive(Default)]
-pub struct ContactTime(Mutex<Option<Instant>>);
+pub struct FormerVoters(Mutex<Vec<String>>);
 
-impl ContactTime {
-    /// Records how long ago this node was last confirmed by a ReadIndex round.
-    fn record(&self, age: Option<Duration>) {
-        let mut since = self.0.lock();
-        *since = match age {
-            Some(age) if age < ISOLATED => since.or_else(|| Some(Instant::now())),
-            _ => None,
-        };
+impl FormerVoters {
+    pub(crate) fn running(&self) -> Vec<String> {
+        self.0.lock().clone()
     }
-
-    /// How long the current period of contact has lasted.
-    fn elapsed(&self) -> Duration {
-        let since = *self.0.lock();
-        since.map_or(Duration::ZERO, |since| since.elapsed())
-    }
-}
-
-/// True if a node's contact began before the recovery.
-fn had_contact_since(contact_time: Duration, since_recovery: Duration) -> bool {
-    contact_time > since_recovery + MAX_SKEW
 }
 
 /// Starts the task; it ends with the replica.
 pub fn start(replica: &Arc<Replica>) {
-    tokio::spawn(run(Arc::downgrade(replica)));
+    tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(run(Arc::downgrade(replica))));
 }
 
 async fn run(replica: Weak<Replica>) {
-    let mut settled = BTreeSet::new();
+    let (mut gone, mut was_refused) = (BTreeSet::new(), false);
     while let Some(replica) = upgrade_after(&replica, INTERVAL).await {
-        if replica.in_service().is_err() || replica.stopping.is_cancelled() {
-            return;
-        }
-        replica.contact_time.record(replica.barrier.age());
         let recovery = replica.state.view().policies().recovery().cloned();
-        if let Some(recovery) = recovery.filter(|_| replica.leads()) {
-            fence(&replica, &recovery, &mut settled).await;
+        let recovery =
+            recovery.filter(|_| replica.leads() && replica.in_service().is_ok()).unwrap_or_default();
+        let running = still_running(&replica, &recovery, &mut gone).await;
+        *replica.former_voters.0.lock() = running.iter().map(|voter| voter.name.clone()).collect();
+        if recovery.confirmed_at_ms == 0 && !defect::has(Defect::FencesProduction) {
+            continue;
+        }
+        for voter in running {
+            was_refused = was_refused || refuses(&replica, &recovery, voter).await;
         }
     }
 }
 
-/// Sends the request to all former voters that have not given a final response.
-async fn fence(replica: &Replica, recovery: &Recovery, settled: &mut BTreeSet<u64>) {
-    let request =
-        FenceRequest { cluster_id: replica.identity.cluster_id.clone(), lineage: recovery.lineage.clone() };
-    let open = recovery.former_voters.iter().filter(|voter| !settled.contains(&voter.node_id));
-    let requests = open.map(|voter| fence_voter(replica, voter, request.clone()));
-    settled.extend(join_all(requests).await.into_iter().flatten());
+fn to(voter: &Member) -> To<'_> {
+    To { id: 0, name: Some(&voter.name), address: &voter.peer_address }
 }
 
-/// Returns the voter's id when no further request is needed.
-async fn fence_voter(replica: &Replica, voter: &Member, request: FenceRequest) -> Option<u64> {
-    let to = To { id: 0, name: Some(&voter.name), address: &voter.peer_address };
-    match client::fence(replica.calls.me(), to, request).await {
+/// The former voters that respond as members of an earlier cluster. Adds those that have left it to `gone`.
+async fn still_running<'a>(
+    replica: &Replica,
+    recovery: &'a Recovery,
+    gone: &mut BTreeSet<u64>,
+) -> Vec<&'a Member> {
+    let me = replica.calls.me();
+    let voters: Vec<_> =
+        recovery.former_voters.iter().filter(|voter| !gone.contains(&voter.node_id)).collect();
+    let responses = join_all(voters.iter().map(|voter| client::adopt(me, to(voter), ""))).await;
+    let mut running = Vec::new();
+    for (voter, response) in voters.into_iter().zip(responses) {
+        let Ok(response) = response else { continue };
+        if me.lineage.forks.iter().any(|fork| fork.cluster_id == response.cluster_id) {
+            running.push(voter);
+        } else {
+            gone.insert(voter.node_id);
+        }
+    }
+    running
+}
+
+/// Asks a former voter to stop serving. Returns true if it never will.
+async fn refuses(replica: &Replica, recovery: &Recovery, voter: &Member) -> bool {
+    let (cluster_id, lineage) = (replica.identity.cluster_id.clone(), recovery.lineage.clone());
+    let request = FenceRequest { cluster_id, lineage, confirmed: true };
+    let why = match client::fence(replica.calls.me(), to(voter), request).await {
         Ok(FenceResponse { refused }) if refused.is_empty() => {
-            tracing::info!("{} has left service, because its former cluster has ended", voter.name);
+            tracing::info!("{} has stopped serving, because its former cluster has ended", voter.name);
+            return false;
         }
-        Ok(FenceResponse { refused }) => tracing::error!("{} stays in service: {refused}", voter.name),
+        Ok(FenceResponse { refused }) => refused,
         Err(status) if matches!(status.code(), Code::Unimplemented | Code::PermissionDenied) => {
-            tracing::error!(
-                "{} is still in service as a voter of the former cluster and does not accept that it has ended: stop it, or clients may \
-             write to both",
-                voter.name
-            );
+            "it does not accept the request from this node. Stop it, or clients may write to both clusters"
+                .to_owned()
         }
-        Err(_) => return None,
-    }
-    Some(voter.node_id)
+        Err(_) => return false,
+    };
+    tracing::error!("{} keeps serving as a voter of the former cluster: {why}", voter.name);
+    true
 }
 
 impl Replica {
-    /// Makes this node stop serving because a recovered cluster has replaced its own. Returns the reason if this node refuses,
-    /// and an empty string otherwise.
-    pub async fn end_cluster(&self, cluster_id: &str, lineage: &Lineage) -> String {
-        if self.identity.cluster_id == cluster_id {
+    /// Makes this node stop serving because another cluster has replaced its own. Returns the reason if this node refuses, and an
+    /// empty string otherwise.
+    ///
+    /// # Errors
+    /// `UNAVAILABLE` if it is too early to decide.
+    pub(crate) async fn handle_fence(&self, request: FenceRequest) -> Result<String, Status> {
+        let (FenceRequest { cluster_id, lineage, confirmed }, own) = (request, &self.identity.cluster_id);
+        if *own == cluster_id {
             // This node has already joined the new cluster.
-            return String::new();
+            return Ok(String::new());
         }
-        let Some(fork) = lineage.forks.iter().find(|fork| fork.cluster_id == self.identity.cluster_id) else {
-            return format!("this node belongs to another cluster, {}", self.identity.cluster_id);
-        };
-        let since_recovery = Duration::from_millis(now_ms().saturating_sub(fork.at_ms));
-        if had_contact_since(self.contact_time.elapsed(), since_recovery) {
-            let why = format!(
-                "cluster {} never lost its majority, and cluster {cluster_id} was recovered from one of its nodes by mistake: stop that one, \
-                 empty its folders and add its nodes here again",
-                self.identity.cluster_id
-            );
-            tracing::error!("{why}");
-            return why;
+        if !lineage.unwrap_or_default().forks.iter().any(|fork| fork.cluster_id == *own) {
+            return Ok(format!("this node belongs to another cluster, {own}"));
+        }
+        if !confirmed {
+            return Ok(format!("cluster {cluster_id} is not known to be confirmed"));
+        }
+        if !defect::has(Defect::FencesProduction) {
+            if self.has_live_quorum().await {
+                let why = format!(
+                    "cluster {own} still has a quorum, although cluster {cluster_id} was confirmed as its replacement. Both accept \
+                     writes: stop all nodes of one of them"
+                );
+                tracing::error!("{why}");
+                return Ok(why);
+            }
+            if self.barrier.age().is_some_and(|age| age < ISOLATED) {
+                return Err(Status::unavailable("this node had a quorum a moment ago"));
+            }
         }
         let reason = format!(
             "its cluster has ended: a majority of it was lost, and cluster {cluster_id} continues the register. This node keeps its \
              data: `dancu recover join` moves it to that cluster."
         );
         if let Err(error) = self.incarnations.mark_outdated(reason.clone()).await {
-            tracing::error!(%error, "the data folder could not be marked as outdated");
+            tracing::error!(%error, "the data directory could not be marked as outdated");
         }
         self.fault.declare(reason);
-        String::new()
+        Ok(String::new())
+    }
+
+    /// True if a majority of the voters is running, even during an election or while this node is catching up.
+    async fn has_live_quorum(&self) -> bool {
+        if self.barrier.pass(Instant::now() + QUORUM_TIMEOUT).await {
+            return true;
+        }
+        let voters = leader::others(&self.raft).filter(|(_, is_voter)| *is_voter);
+        let asking = voters.map(|(voter, _)| async move {
+            let state = self.calls.status(&voter).await.ok()?.state();
+            matches!(state, NodeState::Leader | NodeState::Follower | NodeState::Candidate)
+                .then_some(voter.node_id)
+        });
+        let running = join_all(asking).await;
+        leader::is_majority(&self.raft, |id| *id == self.identity.node_id || running.contains(&Some(*id)))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::store::{Fork, Lineage};
+
     use super::*;
+    use crate::testing::cluster::{Cluster, eventually};
 
-    const fn seconds(seconds: u64) -> Duration {
-        Duration::from_secs(seconds)
+    /// The first node's response.
+    async fn fence(cluster: &Cluster, confirmed: bool) -> Result<String, Status> {
+        let forks = vec![Fork { cluster_id: cluster.nodes[0].about().cluster_id, ..Fork::default() }];
+        let request =
+            FenceRequest { cluster_id: "copy".to_owned(), lineage: Some(Lineage { forks }), confirmed };
+        cluster.nodes[0].replica().unwrap().handle_fence(request).await
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn node_without_contact_starts_over() {
-        let contact_time = ContactTime::default();
-        contact_time.record(Some(seconds(1)));
-        tokio::time::advance(seconds(3600)).await;
-        // A gap as short as an election is not an interruption.
-        contact_time.record(Some(seconds(12)));
-        assert_eq!(contact_time.elapsed(), seconds(3600));
-        contact_time.record(Some(ISOLATED));
-        assert_eq!(contact_time.elapsed(), Duration::ZERO);
-        contact_time.record(None);
-        contact_time.record(Some(seconds(1)));
-        tokio::time::advance(seconds(5)).await;
-        assert_eq!(contact_time.elapsed(), seconds(5));
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn voter_with_a_quorum_refuses_even_right_after_a_restart() {
+        let mut cluster = Cluster::formed(3, |_| ()).await;
+        cluster.nodes[0].stop().await;
+        cluster.start_again(0).await;
+        assert!(fence(&cluster, true).await.unwrap().contains("still has a quorum"));
+        cluster.ready().await;
+        cluster.stop().await;
     }
 
-    #[test]
-    fn cluster_with_constant_contact_is_not_ended() {
-        assert!(had_contact_since(seconds(7200), seconds(600)), "recovered by mistake, ten minutes ago");
-        assert!(!had_contact_since(seconds(300), seconds(600)), "it came back after the recovery");
-        assert!(!had_contact_since(seconds(30), seconds(0)), "the other clock is ahead");
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn voter_without_a_quorum_gives_way_only_to_a_confirmed_cluster() {
+        let mut cluster = Cluster::formed(3, |_| ()).await;
+        cluster.stop().await;
+        cluster.start_again(0).await;
+        assert!(fence(&cluster, false).await.unwrap().contains("not known to be confirmed"));
+        assert_ne!(cluster.nodes[0].status().state(), NodeState::OutOfService);
+        assert_eq!(fence(&cluster, true).await.unwrap(), "");
+        eventually(|| async { cluster.nodes[0].status().problem.contains("its cluster has ended") }).await;
     }
 }

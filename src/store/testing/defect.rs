@@ -63,6 +63,8 @@ pub enum Defect {
     UnveiledPast,
     /// A household lists the members whose whereabouts are protected.
     UnveiledHousehold,
+    /// An unconfirmed copy fences the cluster that it came from, whose voters give way although they have a quorum.
+    FencesProduction,
 }
 
 #[cfg(any(test, feature = "test-util", feature = "seeded-defects"))]
@@ -99,6 +101,7 @@ impl Defect {
             Self::TokenOfSurvivor => "token-of-survivor",
             Self::UnveiledPast => "unveiled-past",
             Self::UnveiledHousehold => "unveiled-household",
+            Self::FencesProduction => "fences-production",
         }
     }
 }

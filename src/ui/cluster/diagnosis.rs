@@ -128,7 +128,7 @@ impl Diagnosis {
         let stopped = names(backup::stopped(nodes)).map(|nodes| localize(m::HealthBackupStopped { nodes }));
         let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
         let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
-        let service = service.and(nodes.iter().find_map(encryption_problem));
+        let service = service.and(former_cluster(nodes)).and(nodes.iter().find_map(encryption_problem));
         let service = service
             .and(missing_revocation_list(nodes))
             .and(missing_tls(nodes))
@@ -207,6 +207,17 @@ fn is_serving(node: &NodeStatus) -> bool {
 
 fn wrong_setting(node: &NodeStatus) -> Option<String> {
     has_wrong_setting(node).then(|| localize(m::HealthWrongSetting { node: name(node) }))
+}
+
+/// Warns that the cluster from which this one was recovered or restored is still running.
+#[doc(hidden)]
+pub fn former_cluster(nodes: &[NodeStatus]) -> Option<String> {
+    let leader = nodes.iter().find(|node| !node.running_former_voters.is_empty())?;
+    let nodes = leader.running_former_voters.join(", ");
+    Some(match leader.awaits_confirmation {
+        true => localize(m::HealthOriginalRunning { nodes }),
+        false => localize(m::HealthTwoClusters { nodes }),
+    })
 }
 
 /// Describes a master key file with which the node could not start again, or files that it cannot encrypt.

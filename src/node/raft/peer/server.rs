@@ -459,8 +459,7 @@ impl Peer for PeerService {
         if request.get_ref().cluster_id != replica.identity.cluster_id {
             self.check_central(replica, &request)?;
         }
-        let FenceRequest { cluster_id, lineage } = request.into_inner();
-        let refused = replica.end_cluster(&cluster_id, &lineage.unwrap_or_default()).await;
+        let refused = replica.handle_fence(request.into_inner()).await?;
         Ok(Response::new(FenceResponse { refused }))
     }
 }

@@ -1,8 +1,19 @@
-//! Rejects all requests from agencies after a recovery or a restore, until an operator has run `dancu recover confirm`.
+//! Keeps a recovered or restored cluster inert until an operator has run `dancu recover confirm`.
 
 use dancu_messages::{Text, api};
 
 use crate::raft::node::Node;
+use crate::raft::replica::Replica;
+
+impl Replica {
+    /// True if the cluster has no predecessor, or if this node has applied its confirmation.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        let Some(fork) = self.calls.me().lineage.forks.last().and_then(|fork| fork.last) else { return true };
+        // The second entry after the fork asks for the confirmation. Before it, the state is still that of the predecessor.
+        self.state.last_applied().is_some_and(|applied| applied.index >= fork.index + 2)
+            && !self.state.view().policies().awaits_confirmation()
+    }
+}
 
 impl Node {
     /// Checks that agencies may be served.

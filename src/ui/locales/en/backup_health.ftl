@@ -10,6 +10,8 @@ health-plaintext = { $node } serves clients without TLS, but { $other } requires
 health-unpromoted = Central nodes that do not vote: { $nodes }. Run `dancu cluster promote` for each
 health-retention-differs = `{ $setting }` is { $value } on { $node }, but { $other_value } on { $other }: set the same value on all central nodes
 health-wrong-setting = { $node } has a setting that contradicts the cluster: see below
+health-original-running = THE ORIGINAL CLUSTER IS STILL RUNNING on { $nodes }: never confirm a test restore
+health-two-clusters = THE REPLACED CLUSTER IS STILL RUNNING on { $nodes }, so clients may write to both: stop one of the two clusters
 health-next-problem = { $first }. { $next }
 
 ## Advice

@@ -170,6 +170,13 @@ async fn restored_trail_reaches_a_new_central_node_and_the_next_backup() {
         (writer.backup.key, writer.backup.log_every_ms) = (Some(old.key().public().to_string()), 100);
     })
     .await;
+    eventually(async || writer.status().backup.filter(|it| it.problem.contains("dancu recover confirm")))
+        .await;
+    let op = Some(dancu_proto::store::command::Op::ConfirmRecovery(dancu_proto::store::ConfirmRecovery {}));
+    first
+        .write(Command { context: Some(context()), op, ..Command::default() }, Instant::now() + TIMEOUT)
+        .await
+        .unwrap();
     let place = Place::open(to.path().to_str().unwrap()).unwrap();
     let archive = Archive::of(&place, &restored.identity.cluster_id, &old.key().public());
     eventually(async || {
