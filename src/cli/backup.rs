@@ -319,6 +319,7 @@ fn status_text(status: &ArchiveStatus) -> String {
         rows.push(row(tr(m::BACKUP_CLOSED), localize(m::BackupContinued { key })));
     }
     rows.push(row(tr(m::BACKUP_TRAIL), trail::summary(&status.trail)));
+    rows.extend(trail::backlog_lines(&status.trail).into_iter().map(|line| row(tr(m::BACKUP_BACKLOG), line)));
     rows.extend(status.problems.iter().map(|problem| row("PROBLEM", problem.clone())));
     rows.push(row("checked", CHECKED.to_owned()));
     rows.push(row("last drill", status.drill.as_ref().map_or("never".to_owned(), drill_text)));

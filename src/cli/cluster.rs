@@ -11,25 +11,25 @@ mod enroll;
 mod join;
 pub(crate) mod members;
 mod pairing;
+mod remove;
 mod upgrade;
 
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
 
-use dancu_ui::cluster::diagnosis::{Diagnosis, Finding, against_removal};
+use dancu_ui::cluster::BackupHealth;
+use dancu_ui::cluster::diagnosis::{Diagnosis, Finding};
 use dancu_ui::cluster::status::{described, nodes_json};
-use dancu_ui::cluster::{BackupHealth, backup, id};
 
 use self::members::{at, explain_wrong_address, read_status, resolve_node_id};
-use crate::m;
 use dancu_proto::cluster::{Member, NodeStatus, StatusResponse};
 use dancu_ui::Failure;
 use dancu_ui::cluster::upgrade::Upgrade;
 use dancu_ui::connect::Connect;
 use dancu_ui::json::whole;
-use dancu_ui::language::{Language, localize, within};
-use dancu_ui::output::{Output, asked};
+use dancu_ui::language::{Language, within};
+use dancu_ui::output::Output;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -70,12 +70,15 @@ pub enum Command {
         node: String,
     },
     /// Remove a node permanently; its id is never reused
+    ///
+    /// The node first stops serving, and the voters copy its audit records. If the command is interrupted, the node serves again
+    /// after 30 seconds.
     Remove {
         #[command(flatten)]
         connect: Connect,
         /// Its name or id
         node: String,
-        /// Do not ask for confirmation, even if the node is a healthy voter and another voter is down
+        /// Remove it even if audit records are lost with it, or if it is a healthy voter and another voter is down
         #[arg(long)]
         force: bool,
     },
@@ -175,7 +178,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             connect.client()?.promote(node_id).await?;
             output.result(|| json!({ "promoted": node_id }), || format!("node {node_id} votes now"))
         }
-        Command::Remove { connect, node, force } => remove(&connect, &node, force, output).await,
+        Command::Remove { connect, node, force } => remove::run(&connect, &node, force, output).await,
         Command::Move { connect, node, peer } => {
             let node_id = resolve_node_id(&connect, &node).await?;
             let moved = connect.client()?.move_node(node_id, peer.clone()).await;
@@ -238,23 +241,6 @@ async fn add(connect: &Connect, peer: String, output: &Output) -> Result<ExitCod
     output.result(|| whole(&member), || format!("{} is a member, as node {}", member.name, member.node_id))
 }
 
-async fn remove(connect: &Connect, node: &str, force: bool, output: &Output) -> Result<ExitCode, Failure> {
-    let node_id = resolve_node_id(connect, node).await?;
-    let status = match read_status(connect, false).await {
-        Err(_) if force => StatusResponse::default(),
-        status => status?,
-    };
-    if !force {
-        confirm(&status, node_id)?;
-    }
-    connect.client()?.remove_node(node_id).await?;
-    if backup::writers(&status.nodes).any(|node| id(node) == node_id) {
-        dancu_ui::errln!("{}", localize(m::RemoveEndsBackup { node: node_id.to_string() }));
-    }
-    let text = || format!("node {node_id} is no longer a member; stop it and delete its data folder");
-    output.result(|| json!({ "removed": node_id }), text)
-}
-
 async fn status(
     connect: &Connect,
     local: bool,
@@ -294,17 +280,6 @@ fn status_code(diagnosis: Diagnosis, check: bool, required_backup: Option<Backup
             Failure::Negative(diagnosis.text).code()
         }
         _ => 0,
-    }
-}
-
-/// Asks for confirmation before a removal that may be a mistake.
-fn confirm(status: &StatusResponse, node_id: u64) -> Result<(), Failure> {
-    let Some(why) = against_removal(&status.nodes, node_id) else { return Ok(()) };
-    let refused = |what: &str| Err(Failure::Negative(format!("{why}. {what}")));
-    match asked(&format!("{why}.\nRemove it anyway? [y/N] ")).as_deref() {
-        Some("y" | "Y" | "yes") => Ok(()),
-        Some(_) => refused("Nothing was changed"),
-        None => refused("Nothing was changed; --force removes it without this question"),
     }
 }
 

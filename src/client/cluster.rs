@@ -8,7 +8,8 @@
 use dancu_proto::cluster::cluster_admin_client::ClusterAdminClient;
 use dancu_proto::cluster::{
     DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, ReadDiagnosticsRequest,
-    ReadDiagnosticsResponse, ReadRecoveryResponse, RotateReceiptKeyResponse, StatusResponse,
+    ReadDiagnosticsResponse, ReadRecoveryResponse, RemoveNodeRequest, RemoveNodeResponse,
+    RotateReceiptKeyResponse, StatusResponse,
 };
 
 use super::retry::Kind;
@@ -36,11 +37,20 @@ calls! {
     /// `CLUSTER_STATE` when it is provincial or too far behind; an unknown outcome when the response was lost.
     operate promote(node_id: u64) -> () = promote(PromoteRequest { node_id }).map(drop);
 
-    /// Removes a node from the cluster permanently.
+    /// Removes a node from the cluster permanently, once the voters have copied its audit records.
     ///
     /// # Errors
-    /// `CLUSTER_STATE` when the remaining voters would have no quorum; an unknown outcome when the response was lost.
-    operate remove_node(node_id: u64) -> () = remove_node(RemoveNodeRequest { node_id }).map(drop);
+    /// `CLUSTER_STATE` when the remaining voters would have no quorum, or audit records would be lost; an unknown outcome when the
+    /// response was lost.
+    operate remove_node(node_id: u64) -> () =
+        remove_node(RemoveNodeRequest { node_id, force: false, poll: false }).map(drop);
+
+    /// Like [`Client::remove_node`], with all options. Returns what became of the node's audit records.
+    ///
+    /// # Errors
+    /// As [`Client::remove_node`].
+    operate remove_node_with(request: RemoveNodeRequest) -> RemoveNodeResponse =
+        remove_node(RemoveNodeRequest { ..request });
 
     /// Changes the peer address of a member, which must already be running at the new address.
     ///

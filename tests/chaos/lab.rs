@@ -362,7 +362,13 @@ impl Lab {
         let old = members.find(|member| member.name == name).unwrap_or_default().node_id;
         // The outcome of the first attempt may be unknown, in which case the retry reports that the node does not exist.
         eventually("the removal of a node", TIMEOUT, async || {
-            let _ = others.remove_node(old).await;
+            let _ = others
+                .remove_node_with(dancu::proto::cluster::RemoveNodeRequest {
+                    node_id: old,
+                    force: true,
+                    poll: false,
+                })
+                .await;
             let status = others.status(false).await.ok()?;
             let ids =
                 status.nodes.iter().filter_map(|node| node.member.as_ref()).map(|member| member.node_id);

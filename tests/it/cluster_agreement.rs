@@ -54,7 +54,7 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
         let node_id = status.member.unwrap().node_id;
         let mut admin = api::admin(&cluster.fleet.nodes[other].client_address());
         eventually("its removal", TIMEOUT, async || {
-            admin.remove_node(RemoveNodeRequest { node_id }).await.ok()
+            admin.remove_node(RemoveNodeRequest { node_id, force: true, ..Default::default() }).await.ok()
         })
         .await;
         let node = cluster.node(victim);

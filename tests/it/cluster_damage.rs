@@ -53,7 +53,10 @@ async fn is_replaced(cluster: &mut Cluster, victim: usize, old_id: u64, what: &s
     node.wipe().unwrap();
     let leader = cluster.leader().await;
     let mut admin = api::admin(&cluster.fleet.nodes[leader].client_address());
-    admin.remove_node(RemoveNodeRequest { node_id: old_id }).await.unwrap();
+    admin
+        .remove_node(RemoveNodeRequest { node_id: old_id, force: true, ..Default::default() })
+        .await
+        .unwrap();
     cluster.node(victim).start().unwrap();
     cluster.node(victim).wait_serving(TIMEOUT).unwrap();
     let peer = cluster.node(victim).peer_address();

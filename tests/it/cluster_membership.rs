@@ -35,7 +35,7 @@ async fn cluster_membership_replace_a_central_node_under_writes() {
     // One node is removed permanently, and another one with a new id replaces it.
     let gone = 2;
     cluster.node(gone).kill().unwrap();
-    admin.remove_node(RemoveNodeRequest { node_id: ids[gone] }).await.unwrap();
+    admin.remove_node(RemoveNodeRequest { node_id: ids[gone], ..Default::default() }).await.unwrap();
     let new = cluster.add("central-4", Role::Central).await;
     let new_id = id(&cluster, new).await;
     assert!(!ids.contains(&new_id), "id {new_id} was used before");
@@ -57,7 +57,7 @@ async fn cluster_membership_replace_a_central_node_under_writes() {
     // A leader can be removed too, after it has transferred leadership. It rejects the request until all nodes have responded to
     // it.
     eventually("the leader to be removed", TIMEOUT, async || {
-        admin.remove_node(RemoveNodeRequest { node_id: new_id }).await.ok()
+        admin.remove_node(RemoveNodeRequest { node_id: new_id, ..Default::default() }).await.ok()
     })
     .await;
     eventually("another leader", TIMEOUT, async || (cluster.leader().await != new).then_some(())).await;
@@ -112,7 +112,7 @@ async fn cluster_membership_wiped_node_does_not_return_with_its_old_id() {
 
     // The remedy: remove the node with the old id, and add it with a new one.
     let mut admin = api::admin(&cluster.node(0).client_address());
-    admin.remove_node(RemoveNodeRequest { node_id: old_id }).await.unwrap();
+    admin.remove_node(RemoveNodeRequest { node_id: old_id, ..Default::default() }).await.unwrap();
     let peer_address = cluster.node(wiped).peer_address();
     let added = admin.add_node(AddNodeRequest { peer_address }).await.unwrap().into_inner().member.unwrap();
     assert!(added.node_id > old_id);
@@ -173,7 +173,8 @@ async fn cluster_membership_a_removal_that_would_stop_the_cluster_is_refused() {
         (killed.elapsed() > Duration::from_secs(4)).then_some(())
     })
     .await;
-    let refused = api::refusal(admin.remove_node(RemoveNodeRequest { node_id: live_id }).await);
+    let refused =
+        api::refusal(admin.remove_node(RemoveNodeRequest { node_id: live_id, ..Default::default() }).await);
     assert_eq!((refused.0, refused.1.as_str()), (Code::FailedPrecondition, "CLUSTER_STATE"), "{refused:?}");
     assert!(load.advance(20, TIMEOUT).await, "writes go on");
     cluster.restart(dead).await;

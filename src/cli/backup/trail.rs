@@ -1,7 +1,7 @@
 //! Describes the audit trail of a backup, for `dancu backup status`, `dancu backup drill` and `dancu restore`.
 
 use dancu_proto::registry::AuditGap;
-use dancu_store::backup::TrailReport;
+use dancu_store::backup::{TrailBacklog, TrailReport};
 use dancu_ui::audit::lost;
 use dancu_ui::json::whole;
 use dancu_ui::language::{localize, tr};
@@ -41,6 +41,17 @@ pub fn complaints(trail: &TrailReport, stale_before_ms: u64) -> Vec<String> {
     gaps.chain(stale).collect()
 }
 
+/// One line for each node whose newest records have not reached the central nodes.
+pub(super) fn backlog_lines(trail: &TrailReport) -> Vec<String> {
+    let line = |TrailBacklog { name, records, reached_ms, .. }: &TrailBacklog| match reached_ms {
+        Some(at_ms) => {
+            localize(m::BackupTrailBacklog { name, count: grouped(*records), time: time::local(*at_ms) })
+        }
+        None => localize(m::BackupTrailUnreached { name }),
+    };
+    trail.backlog.iter().map(line).collect()
+}
+
 /// The lines that a drill prints.
 pub fn drilled_text(trail: &TrailReport) -> String {
     let summary = summary(trail);
@@ -49,7 +60,7 @@ pub fn drilled_text(trail: &TrailReport) -> String {
     } else {
         localize(m::BackupTrailVerified { summary })
     };
-    [vec![first], missing_lines(trail)].concat().join("\n")
+    [vec![first], backlog_lines(trail), missing_lines(trail)].concat().join("\n")
 }
 
 /// The lines that a restore prints, each with its line feed.

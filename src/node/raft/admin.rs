@@ -10,7 +10,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use dancu_proto::cluster::{Member, NodeRole};
+use dancu_proto::cluster::{Member, NodeRole, RemoveNodeRequest, RemoveNodeResponse};
 use dancu_proto::peer::{AdminRequest, AdminResponse, AdoptResponse, admin_request};
 use dancu_proto::registry::RequestContext;
 use dancu_proto::store::{AllocateNode, Command, Reply, RetireNode, command, reply};
@@ -146,7 +146,7 @@ impl Replica {
                 self.transfer(0).await?;
                 return Ok(None);
             }
-            Some(Op::Remove(remove)) => self.remove(remove.node_id).await?,
+            Some(Op::Remove(remove)) => response.removal = Some(self.remove(*remove).await?),
             Some(Op::Relocate(to)) => {
                 response.added = Some(self.relocate(to.node_id, &to.peer_address).await?);
             }
@@ -251,13 +251,18 @@ impl Replica {
         self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await
     }
 
-    async fn remove(&self, id: u64) -> Result<(), Error> {
+    async fn remove(&self, request: RemoveNodeRequest) -> Result<RemoveNodeResponse, Error> {
+        let (id, mut outcome) = (request.node_id, RemoveNodeResponse::default());
         if let Ok(member) = self.member_named(id) {
-            let voters: BTreeSet<u64> = leader::voters(&self.raft);
+            // Before draining, so that the node does not stop serving in vain, and after it, because it may take long.
+            self.check_majority_without(&member).await?;
+            outcome = Box::pin(self.drain(&member, request)).await?;
+            if outcome.pending_audit_records > 0 {
+                return Ok(outcome);
+            }
+            self.check_majority_without(&member).await?;
             let only = BTreeSet::from([id]);
-            if voters.contains(&id) {
-                self.check_majority(&(&voters - &only), &format!("{} cannot be removed", member.name))
-                    .await?;
+            if leader::voters(&self.raft).contains(&id) {
                 self.change(ChangeMembers::RemoveVoters(only.clone()), false).await?;
             }
             if leader::is_member(&self.raft, id) {
@@ -265,7 +270,15 @@ impl Replica {
             }
         }
         // Retire the id last, so that a retry completes an interrupted removal.
-        self.retire(id).await
+        self.retire(id).await.map(|()| outcome)
+    }
+
+    async fn check_majority_without(&self, member: &Member) -> Result<(), Error> {
+        let mut voters = leader::voters(&self.raft);
+        if !voters.remove(&member.node_id) {
+            return Ok(());
+        }
+        self.check_majority(&voters, &format!("{} cannot be removed", member.name)).await
     }
 
     /// Transfers leadership to the voter `to`, or to the most up-to-date voter when `to` is 0. Returns the new leader.

@@ -361,6 +361,7 @@ impl Node {
             ReadMode::AsOf(_) => "as_of",
         });
         let replica = self.replica()?;
+        replica.check_not_draining()?;
         if matches!(mode, ReadMode::Linearizable) {
             replica.is_responsive()?;
         }

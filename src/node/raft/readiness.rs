@@ -98,7 +98,10 @@ impl Node {
             Error::NotReady(why) => why,
             other => other.to_string(),
         })?;
-        replica.in_service().map_err(|error| error.to_string())?;
+        replica
+            .in_service()
+            .and_then(|()| replica.check_not_draining())
+            .map_err(|error| error.to_string())?;
         let certificates = [("client_tls", self.client_tls.get()), ("peer_tls", self.tls.as_ref())];
         for (key, tls) in certificates {
             tls.map_or(Ok(()), |tls| tls.check_expiry(key, now_ms() / 1000))?;

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use dancu_proto::cluster::Member;
+use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, LogId, Reply, Vote};
 use dancu_runtime::config::{NodeConfig, RaftConfig};
 use dancu_runtime::machine;
@@ -43,6 +44,9 @@ use crate::raft::timers::Timers;
 use crate::raft::types::Raft;
 use crate::raft::{age, identify, leader, status, stores, trimming, voter_change};
 use crate::tasks::archiving::{self, Archiving};
+use crate::tasks::audit_backlog::Backlogs;
+use crate::tasks::audit_fetch::Transfers;
+use crate::tasks::draining::Draining;
 use crate::tasks::fencing::{self, FormerVoters};
 use crate::tasks::{audit_sync, encryption, receipts, retention, scrub};
 use dancu_store::audit::Audit;
@@ -69,8 +73,6 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 pub struct Locks {
     /// Adding a node, or changing its address.
     pub adding: tokio::sync::Mutex<()>,
-    /// Fetching the other nodes' audit logs.
-    pub fetching: tokio::sync::Mutex<()>,
     /// Registering this node's receipt key with the cluster.
     pub agreeing: tokio::sync::Mutex<()>,
     /// Proposing a no-op entry to advance the log's time.
@@ -88,6 +90,12 @@ pub struct Replica {
     pub barrier: Barrier,
     /// The audit log; `None` when auditing is off.
     pub audit: Option<Arc<Audit>>,
+    /// The transfers of other nodes' audit logs to this node.
+    pub(crate) transfers: Transfers,
+    /// How far the copying of audit logs is behind.
+    pub(crate) backlogs: Backlogs,
+    /// Whether this node is about to be removed.
+    pub(crate) draining: Draining,
     /// The keys for signing receipts; `None` without an audit log, which receipts refer to.
     pub receipts: Option<Arc<Keyring>>,
     /// The backup written by this node, if any.
@@ -175,6 +183,9 @@ impl Replica {
             timers: Timers::start(&context, &config.raft),
             barrier: Barrier::start(context.clone()),
             audit,
+            transfers: Transfers::default(),
+            backlogs: Backlogs::default(),
+            draining: Draining::default(),
             receipts,
             archiving,
             receiving: Receiving::default(),
@@ -283,6 +294,10 @@ impl Replica {
 
     /// Like [`Replica::write`], for a caller that still needs the command afterwards.
     pub(crate) async fn submit(&self, command: &Command, deadline: Instant) -> Result<Reply, Error> {
+        // Rejected writes and changes to policies are recorded in this node's own audit log.
+        if !matches!(command.op, Some(Op::AuditCheckpoint(_))) {
+            self.check_not_draining()?;
+        }
         self.level_allows(command, deadline).await?;
         let (mut unknown, mut divergence) = (None, None);
         loop {

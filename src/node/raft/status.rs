@@ -65,7 +65,10 @@ impl Node {
                 Ok(status) => as_member(with_refusal(status, &replica.identity.name, refusal), member, voter),
                 Err(error) => match replica.incarnations.problem(member.node_id) {
                     Some(problem) => left(member, voter, problem),
-                    None => unreachable(member, voter, error.message().to_owned()),
+                    None => NodeStatus {
+                        audit_backlog: replica.backlogs.get(member.node_id).filter(|it| it.records > 0),
+                        ..unreachable(member, voter, error.message().to_owned())
+                    },
                 },
             }
         });
@@ -220,6 +223,7 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         removed: replica.contact.is_removed(),
         awaits_confirmation: replica.state.view().policies().awaits_confirmation(),
         running_former_voters: replica.former_voters.running(),
+        audit_backlog: replica.backlogs.get(id),
         persons: applied.persons,
         round_trips: round_trips(replica),
         stall: replica.stalls.current().filter(|_| replica.in_service().is_ok()),

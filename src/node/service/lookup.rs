@@ -158,6 +158,7 @@ impl Shared {
             }
             Err(error) => {
                 tracing::debug!(%error, "an answer was withheld");
+                self.node.replica()?.check_not_draining()?;
                 Err(status::audit_unavailable())
             }
         }

@@ -1,38 +1,24 @@
-//! The audit logs of former members, which exist only as copies on the central nodes. After a restore, all earlier logs are of this
-//! kind.
+//! Serves the audit logs that this node has to other nodes, and accounts for those of former members.
 //!
-//! - Each voter fetches from the other voters what its own copies lack, so a new central node gets the whole audit trail.
-//! - The last records of such a log may be lost. Searches report these gaps, and proofs use the last checkpoint before them.
-//!
-//! The same two peer calls also supply the backup with all logs (see `archiving::trail`).
-//!
-//! # Deliberately absent
-//! A gap for every removed node. If a node is removed while it is unreachable, it may have records that it never signed and that no
-//! central node has fetched. Nothing shows whether it has.
+//! A former member's log exists only as copies on the central nodes. After a restore, all earlier logs are of this kind. Their last
+//! records may be lost. Searches report these gaps, and proofs use the last checkpoint before them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
+use bytes::Bytes;
 use dancu_proto::WRITE_LOG;
-use dancu_proto::cluster::Member;
+use dancu_proto::peer::{ReadAuditRequest, ReadAuditResponse};
 use dancu_proto::registry::{AuditGap, Checkpoint, LogCoverage};
 use dancu_proto::store::{AuditExcerpt, AuditLogExtent};
-use futures::future::join_all;
-use tokio::sync::Mutex;
-use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 
 use crate::raft::error::Error;
 use crate::raft::leader;
+use crate::raft::peer::chunk_size::granted;
 use crate::raft::replica::Replica;
-use dancu_store::audit::{self, Audit, gaps};
-
-/// Timeout for one peer call.
-const TIMEOUT: Duration = Duration::from_secs(5);
-
-/// Maximum bytes of records in an excerpt.
-const EXCERPT_BYTES: usize = 4 << 20;
+use dancu_store::audit::log::frame;
+use dancu_store::audit::{self, Audit, AuditError, gaps};
 
 /// Describes the logs that this node has.
 ///
@@ -47,74 +33,50 @@ pub async fn list(replica: &Replica) -> Result<Vec<AuditLogExtent>, Status> {
 ///
 /// # Errors
 /// `UNAVAILABLE` when the log cannot be read.
-pub async fn read(replica: &Replica, node_id: u64, from: u64) -> Result<AuditExcerpt, Status> {
+pub async fn read(
+    replica: &Replica,
+    node_id: u64,
+    from: u64,
+    max_bytes: u32,
+) -> Result<AuditExcerpt, Status> {
     let audit = replica.audit.clone().ok_or_else(|| unavailable("this node has no audit log"))?;
-    let reading = audit::blocking(move || audit.excerpt(node_id, from, EXCERPT_BYTES));
+    let reading = audit::blocking(move || audit.excerpt(node_id, from, granted(max_bytes)));
     reading.await.map_err(unavailable)?.map_err(unavailable)
 }
 
-fn unavailable(error: impl ToString) -> Status {
+/// Returns records of this node's own log to the member `by`.
+///
+/// # Errors
+/// `UNAVAILABLE` when the log cannot be read.
+pub async fn read_own(
+    replica: &Replica,
+    by: u64,
+    request: ReadAuditRequest,
+) -> Result<ReadAuditResponse, Status> {
+    let ReadAuditRequest { from, max_bytes } = request;
+    let audit = replica.audit.clone().ok_or_else(|| unavailable("this node has no audit log"))?;
+    let segments = audit.log().map_err(unavailable)?.segments().clone();
+    audit.has_fetched(by, from);
+    let (size, first) = (segments.size(), segments.first());
+    let reading = audit::blocking(move || {
+        if from < first || from >= size {
+            let frontier = segments.tree.frontier(first)?.to_bytes();
+            return Ok(ReadAuditResponse { frames: Bytes::new(), size, first, frontier });
+        }
+        let mut frames = Vec::new();
+        let put = |_, record: &[u8]| frame::put(&mut frames, |frames| frames.extend_from_slice(record));
+        segments.visit(from, granted(max_bytes), put)?;
+        Ok::<_, AuditError>(ReadAuditResponse { frames: frames.into(), size, first, frontier: Vec::new() })
+    });
+    reading.await.map_err(unavailable)?.map_err(unavailable)
+}
+
+pub(super) fn unavailable(error: impl ToString) -> Status {
     Status::unavailable(error.to_string())
 }
 
 fn is_former(replica: &Replica, node_id: u64) -> bool {
     node_id != WRITE_LOG && node_id != replica.identity.node_id && !leader::is_member(&replica.raft, node_id)
-}
-
-/// Fetches what the other voters have of the logs of former members, until `deadline`.
-pub async fn fetch_former(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
-    // Only one voter sends records at a time, so that none is transferred twice.
-    let turn = &Mutex::new(());
-    let voters = leader::others(&replica.raft).filter(|(_, is_voter)| *is_voter);
-    let fetching = voters.map(|(voter, _)| async move {
-        if let Ok(Err(error)) = timeout_at(deadline, fetch_from(replica, audit, &voter, turn)).await {
-            tracing::debug!(node_id = voter.node_id, %error, "fetching the audit logs of former members failed");
-        }
-    });
-    join_all(fetching).await;
-}
-
-async fn fetch_from(
-    replica: &Replica,
-    audit: &Arc<Audit>,
-    voter: &Member,
-    turn: &Mutex<()>,
-) -> Result<(), Status> {
-    let logs = replica.calls.list_audit_logs(voter, TIMEOUT).await?;
-    let _turn = turn.lock().await;
-    let mut outcome = Ok(());
-    for log in logs {
-        if is_former(replica, log.node_id) {
-            // One unusable log must not prevent fetching the others.
-            outcome = outcome.and(fetch_log(replica, audit, voter, log).await);
-        }
-    }
-    outcome
-}
-
-/// Fetches the records and checkpoints that a voter's copy has beyond this node's copy.
-async fn fetch_log(
-    replica: &Replica,
-    audit: &Arc<Audit>,
-    voter: &Member,
-    theirs: AuditLogExtent,
-) -> Result<(), Status> {
-    let (node_id, mut last) = (theirs.node_id, None);
-    loop {
-        let copies = audit.clone();
-        let own = audit::blocking(move || copies.extent(node_id)).await.map_err(unavailable)?;
-        let own = own.unwrap_or_default();
-        // An excerpt has only the checkpoints that end at one of its records.
-        let from = if theirs.signed > own.signed { own.size.min(theirs.signed - 1) } else { own.size };
-        if from >= theirs.size || last.replace(from) == Some(from) {
-            return Ok(());
-        }
-        let excerpt = replica.calls.read_audit_excerpt(voter, node_id, from, TIMEOUT).await?;
-        let committed = replica.state.audit_checkpoint(node_id).map_err(unavailable)?;
-        let (key, copies) = (committed.unwrap_or_default().public_key, audit.clone());
-        let extend = move || copies.extend_copy(node_id, &excerpt, theirs.size, &key);
-        audit::blocking(extend).await.map_err(unavailable)?.map_err(unavailable)?;
-    }
 }
 
 /// The newest checkpoint of another node's log for which this node can give proofs, or soon can. This is the committed one, with

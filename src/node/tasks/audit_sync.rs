@@ -2,8 +2,8 @@
 //!
 //! - **Checkpoints.** When its audit log has grown, a node signs a *checkpoint*, which states the size and the Merkle root hash
 //!   of that log. It commits the checkpoint through Raft, so every node has it. The audit log may never shrink below that size.
-//! - **Copies.** Each voter keeps a copy of every node's audit log. It fetches the new records, verifies them against that node's
-//!   checkpoint, and indexes them for searches.
+//! - **Copies.** Each voter keeps a copy of every node's audit log. It fetches the new records (see `audit_fetch`), verifies
+//!   them against that node's checkpoint, and indexes them for searches.
 //!
 //! The same tasks maintain the audit log of applied writes (see `write_log`).
 //!
@@ -17,26 +17,21 @@ use std::path::Path;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use bytes::Bytes;
 use dancu_encryption::Files;
-use dancu_proto::cluster::Member;
-use dancu_proto::peer::ReadAuditResponse;
 use dancu_proto::registry::{Checkpoint, LogCoverage};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, reply};
 use dancu_runtime::background::Pace;
 use dancu_runtime::config::AuditConfig;
 use dancu_runtime::machine::now_ms;
-use dancu_runtime::metrics::NodeLabels;
 use tokio::time::Instant;
-use tonic::Status;
 
 use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::replica::{Replica, upgrade_after};
-use crate::tasks::{audit_copies, write_log};
-use dancu_store::audit::log::frame;
+use crate::tasks::audit_fetch::fetch;
+use crate::tasks::{audit_backlog, audit_copies, draining, write_log};
 use dancu_store::audit::{self, Audit, AuditError};
 use dancu_store::receipt::Keyring;
 use dancu_store::storage::encryption::Rewrite;
@@ -48,11 +43,11 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 /// How often a central node fetches records from the others.
 const FETCH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Timeout for one fetch from all nodes. Records that are still missing are fetched the next time.
-const FETCH_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a round waits for its transfers. A slow one continues in the background, and does not hold up the others.
+const TRANSFER_WAIT: Duration = Duration::from_millis(250);
 
-/// Maximum bytes of records in a response.
-const CHUNK_BYTES: usize = 4 << 20;
+/// How long the write log is copied at a time.
+const COPY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Starts the tasks that sign checkpoints and fetch records. They end with the replica.
 pub fn start(replica: &Arc<Replica>, config: &AuditConfig) {
@@ -138,94 +133,9 @@ fn closed(replica: &Replica, audit: &Audit, error: &AuditError) -> Error {
     Error::Fault(error.to_string())
 }
 
-/// Returns records of this node's log to a member.
-///
-/// # Errors
-/// `UNAVAILABLE` when the log cannot be read.
-pub async fn read(replica: &Replica, by: u64, from: u64) -> Result<ReadAuditResponse, Status> {
-    let unavailable = |error: &AuditError| Status::unavailable(error.to_string());
-    let audit = replica.audit.clone().ok_or_else(|| Status::unavailable("this node has no audit log"))?;
-    let segments = audit.log().map_err(|error| unavailable(&error))?.segments().clone();
-    audit.has_fetched(by, from);
-    let (size, first) = (segments.size(), segments.first());
-    let reading = audit::blocking(move || {
-        if from < first || from >= size {
-            let frontier = segments.tree.frontier(first)?.to_bytes();
-            return Ok(ReadAuditResponse { frames: Bytes::new(), size, first, frontier });
-        }
-        let mut frames = Vec::new();
-        let put = |_, record: &[u8]| frame::put(&mut frames, |frames| frames.extend_from_slice(record));
-        segments.visit(from, CHUNK_BYTES, put)?;
-        Ok(ReadAuditResponse { frames: frames.into(), size, first, frontier: Vec::new() })
-    });
-    let read = reading.await.map_err(|error| Status::internal(error.to_string()))?;
-    read.map_err(|error: AuditError| unavailable(&error))
-}
-
 /// True if this node is a voter. Voters keep copies of the audit logs of all nodes.
 pub fn is_central(replica: &Replica) -> bool {
     leader::voters(&replica.raft).contains(&replica.identity.node_id)
-}
-
-/// Fetches new records, also of former members, from the other members that can be reached by `deadline`.
-pub async fn fetch(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) {
-    let Ok(_one_at_a_time) = tokio::time::timeout_at(deadline, replica.locks.fetching.lock()).await else {
-        return;
-    };
-    let fetching = leader::others(&replica.raft).map(|(member, _)| async move {
-        match tokio::time::timeout_at(deadline, fetch_from(replica, audit, &member)).await {
-            Ok(Ok(())) | Err(_) => {}
-            Ok(Err(why)) => {
-                tracing::debug!(node_id = member.node_id, %why, "fetching the audit log of a node failed");
-            }
-        }
-    });
-    let former = Box::pin(audit_copies::fetch_former(replica, audit, deadline));
-    tokio::join!(futures::future::join_all(fetching), former);
-    let (audit, metrics) = (audit.clone(), replica.metrics.clone());
-    // Must not run on a runtime worker, because a copy stays locked while its disk hangs.
-    let publishing = audit::blocking(move || {
-        let nodes = audit.archive().nodes().inspect_err(|error| {
-            tracing::warn!(%error, "listing the copies of audit logs failed: their metrics are out of date");
-        });
-        for node_id in nodes.unwrap_or_default() {
-            if let Ok(Some(segments)) = audit.segments_of(node_id) {
-                metrics.audit_carried.get_or_create(&NodeLabels { node: node_id }).set(segments.size());
-            }
-        }
-    });
-    drop(publishing.await);
-}
-
-/// Why a log was not fetched.
-type Failure = Box<dyn std::error::Error + Send + Sync>;
-
-/// Fetches all missing records of a member's log.
-async fn fetch_from(replica: &Replica, audit: &Arc<Audit>, member: &Member) -> Result<(), Failure> {
-    let node_id = member.node_id;
-    loop {
-        // The first access opens the copy, which may take a while.
-        let copies = audit.clone();
-        let held = audit::blocking(move || copies.archive().coverage(node_id)).await??.held;
-        let answer = replica.calls.read_audit(member, held, TIMEOUT).await;
-        let answer = answer.map_err(|status| status.message().to_owned())?;
-        if answer.first > held && held == 0 {
-            let (archive, first) = (audit.clone(), answer.first);
-            let begin = move || archive.archive().begin_after(node_id, first, &answer.frontier);
-            audit::blocking(begin).await??;
-            continue;
-        }
-        if answer.first > held {
-            return Err(format!("that node has deleted its records {held} to {}", answer.first - 1).into());
-        }
-        let last = replica.state.audit_checkpoint(node_id)?;
-        let (archive, done, size) = (audit.clone(), answer.frames.is_empty(), answer.size);
-        let take = move || archive.archive().take(node_id, held, &answer.frames, size, last.as_ref());
-        let now_held = audit::blocking(take).await??;
-        if done || now_held >= size {
-            return Ok(());
-        }
-    }
 }
 
 /// Periodically fetches records, indexes them, and deletes those that are older than the retention period.
@@ -239,12 +149,14 @@ async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
         }
         let reopening = audit.clone();
         drop(audit::blocking(move || reopening.reopen()).await);
+        draining::resume_if_abandoned(&replica, &audit).await;
         let central = is_central(&replica);
         let mut maintained = Ok(());
         if central {
-            fetch(&replica, &audit, Instant::now() + FETCH_TIMEOUT).await;
+            fetch(&replica, &audit, Instant::now() + TRANSFER_WAIT).await;
             maintained = maintain_write_log(&replica, &audit, retention_days).await;
         }
+        maintained = maintained.and(audit_backlog::measure(&replica, &audit).await);
         let centrals: Vec<u64> = leader::voters(&replica.raft).into_iter().collect();
         let tidying = audit::blocking(move || {
             let indexed = if central { audit.index_new_records() } else { Ok(()) };
@@ -270,7 +182,7 @@ async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
 
 /// Copies the new records of the write log, and deletes those past the retention period, for a limited time.
 async fn maintain_write_log(replica: &Replica, audit: &Arc<Audit>, retention_days: u64) -> Result<(), Error> {
-    let deadline = Instant::now() + FETCH_TIMEOUT;
+    let deadline = Instant::now() + COPY_TIMEOUT;
     write_log::copy(replica, audit, deadline).await?;
     while retention_days > 0 && write_log::retain(replica, retention_days * 86_400_000).await? {
         if Instant::now() >= deadline {
@@ -287,7 +199,7 @@ impl Node {
     /// As [`Node::fetch_audit`] and [`Replica::write`].
     pub(crate) async fn write_log_checkpoint(&self, deadline: Instant) -> Result<Option<Checkpoint>, Error> {
         let (replica, audit) = self.central_audit()?;
-        write_log::catch_up(replica, audit, deadline.min(Instant::now() + FETCH_TIMEOUT)).await;
+        write_log::catch_up(replica, audit, deadline.min(Instant::now() + COPY_TIMEOUT)).await;
         write_log::checkpoint(replica, audit, deadline).await
     }
 
@@ -320,6 +232,7 @@ impl Node {
             Box::pin(write_log::catch_up(replica, audit, deadline)),
         );
         let ((), writes) = tokio::join!(reads, writes);
+        Box::pin(audit_backlog::measure(replica, audit)).await?;
         let members =
             leader::members(&replica.raft).into_iter().map(|(member, _)| (member.node_id, member.name));
         let names: BTreeMap<u64, String> = members.collect();

@@ -7,9 +7,12 @@
 //! | `restoration` | creating the first node of a cluster from a backup |
 //! | `recovery` | continuing after the permanent loss of quorum |
 //! | `fencing` | making the voters of the lost cluster stop serving |
-//! | `audit_sync` | checkpoints and copies of the audit logs |
+//! | `audit_sync` | checkpoints, indexing and retention of the audit logs |
+//! | `audit_fetch` | copying the audit logs to the voters |
+//! | `audit_backlog` | how far that copying is behind |
+//! | `draining` | copying a node's audit logs before its removal |
 //! | `write_log` | the audit log of applied writes: its copies, checkpoints and retention |
-//! | `audit_copies` | the audit logs of former members: passing them to new central nodes, and their lost parts |
+//! | `audit_copies` | serving audit logs to other nodes, and the lost parts of those of former members |
 //! | `receipts` | the key with which this node signs receipts for verification results |
 //! | `retention` | proposing the deletion of old record versions |
 //! | `encryption` | rewriting files with the active data key |
@@ -19,11 +22,14 @@
 //! | `diagnostics` | what a node contributes to a support bundle |
 
 pub(crate) mod archiving;
+pub(crate) mod audit_backlog;
 pub(crate) mod audit_copies;
+pub(crate) mod audit_fetch;
 pub(crate) mod audit_sync;
 mod certificates;
 mod diagnostics;
 pub(crate) mod disk_space;
+pub(crate) mod draining;
 pub(crate) mod encryption;
 pub(crate) mod fencing;
 pub(crate) mod receipts;

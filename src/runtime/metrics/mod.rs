@@ -297,6 +297,10 @@ metrics! {
     audit_closed ("audit_closed"): Gauge = Gauge::default();
     /// Records of each other node's audit log that are stored on this node.
     audit_carried ("audit_carried_position"): Family<NodeLabels, Gauge> = Family::default();
+    /// Records of this node's audit log that no other voter has copied.
+    audit_backlog_records ("audit_backlog_records"): Gauge = Gauge::default();
+    /// Age in seconds of the oldest record of this node's audit log that no other voter has copied.
+    audit_backlog_seconds ("audit_backlog_seconds"): Gauge = Gauge::default();
 
     /// Members that this node knows to write a backup, including members that are down. Voters know all of them.
     backup_nodes ("backup_nodes"): Gauge = Gauge::default();

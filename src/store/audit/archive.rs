@@ -213,6 +213,35 @@ impl Archive {
         known: u64,
         last: Option<&Checkpoint>,
     ) -> Result<u64, AuditError> {
+        let held = self.append(node_id, from, frames, last)?;
+        self.observe(node_id, known, now_ms())?;
+        Ok(held)
+    }
+
+    /// Records that the original log had `known` records at the time `at_ms`, which is 0 if it is unknown. Blocks.
+    ///
+    /// # Errors
+    /// When the copy cannot be opened.
+    #[doc(hidden)]
+    pub fn observe(&self, node_id: u64, known: u64, at_ms: u64) -> Result<(), AuditError> {
+        let copy = self.copy(node_id)?;
+        let mut copy = copy.lock();
+        (copy.known, copy.asked_at_ms) = (copy.known.max(known), copy.asked_at_ms.max(at_ms).min(now_ms()));
+        Ok(())
+    }
+
+    /// Like [`Archive::take`], for records that say nothing about the present size of the original log.
+    ///
+    /// # Errors
+    /// As [`Archive::take`].
+    #[doc(hidden)]
+    pub fn append(
+        &self,
+        node_id: u64,
+        from: u64,
+        frames: &[u8],
+        last: Option<&Checkpoint>,
+    ) -> Result<u64, AuditError> {
         let copy = self.copy(node_id)?;
         let mut copy = copy.lock();
         if let Some(why) = &copy.bad {
@@ -224,7 +253,6 @@ impl Archive {
             tracing::error!(node_id, %error, "fetching the audit log of a node is suspended until {until}");
             copy.bad = Some(ClosedReason { reason: error.to_string(), is_full: error.is_full() });
         })?;
-        (copy.known, copy.asked_at_ms) = (known, now_ms());
         drop(copy);
         let index = self.index()?;
         if !rows.is_empty() && index.next(node_id)? == from {

@@ -333,6 +333,13 @@ impl Audit {
         self.fetched.lock().insert(central, position);
     }
 
+    /// The most records of this node's log that any of `centrals` has reported as stored since this node started.
+    #[doc(hidden)]
+    pub fn fetched_by_any(&self, centrals: &[u64]) -> Option<u64> {
+        let fetched = self.fetched.lock();
+        centrals.iter().filter_map(|central| fetched.get(central).copied()).max()
+    }
+
     /// Deletes segments that were last written more than `retention` ago. From this node's own log, it deletes only records that
     /// all `centrals` have reported as fetched since this node started. Does nothing while a segment is being rewritten.
     /// Blocks.

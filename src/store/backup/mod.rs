@@ -90,6 +90,6 @@ pub use place::Place;
 pub use restore::{Progress, Restored, restore};
 pub use shared_disk::SharedDisk;
 pub use source::Source;
-pub use trail::{TrailLog, TrailReport};
+pub use trail::{TrailBacklog, TrailLog, TrailReport};
 pub use trial::try_place;
 pub use withdrawn::{Paper, Restriction, Since, Withdrawn};

@@ -65,6 +65,8 @@ pub enum Defect {
     UnveiledHousehold,
     /// An unconfirmed copy fences the cluster that it came from, whose voters give way although they have a quorum.
     FencesProduction,
+    /// A node is removed without stopping its reads and copying its audit log.
+    UndrainedRemoval,
 }
 
 #[cfg(any(test, feature = "test-util", feature = "seeded-defects"))]
@@ -102,6 +104,7 @@ impl Defect {
             Self::UnveiledPast => "unveiled-past",
             Self::UnveiledHousehold => "unveiled-household",
             Self::FencesProduction => "fences-production",
+            Self::UndrainedRemoval => "undrained-removal",
         }
     }
 }

@@ -23,8 +23,12 @@ use dancu_runtime::tls::TrustDomain;
 use super::advice::Urgency;
 use super::backup::{self, BackupHealth};
 use super::certificates;
+use super::status::audit_backlog;
 use crate::language::{localize, tr};
 use crate::m;
+
+/// Audit records that no voter has copied after this many milliseconds are a problem.
+const BACKLOG_OVERDUE_MS: u64 = 60_000;
 
 /// Severity of a diagnosis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -85,6 +89,7 @@ impl Diagnosis {
         };
         diagnosis
             .and(encryption_problem(node))
+            .and(overdue_backlog(node))
             .and(wrong_setting(node))
             .and(urgent_certificate(node, now_ms()))
     }
@@ -131,6 +136,7 @@ impl Diagnosis {
         let service = service.and(former_cluster(nodes)).and(nodes.iter().find_map(encryption_problem));
         let service = service
             .and(missing_revocation_list(nodes))
+            .and(nodes.iter().find_map(overdue_backlog))
             .and(missing_tls(nodes))
             .and(differing_retention(nodes));
         service.and(stopped).and(failing).and(certificate).and(nodes.iter().find_map(wrong_setting))
@@ -218,6 +224,11 @@ pub fn former_cluster(nodes: &[NodeStatus]) -> Option<String> {
         true => localize(m::HealthOriginalRunning { nodes }),
         false => localize(m::HealthTwoClusters { nodes }),
     })
+}
+
+fn overdue_backlog(node: &NodeStatus) -> Option<String> {
+    node.audit_backlog.filter(|it| it.age_ms > BACKLOG_OVERDUE_MS)?;
+    Some(localize(m::HealthCertificate { node: name(node), problem: audit_backlog(node)? }))
 }
 
 /// Describes a master key file with which the node could not start again, or files that it cannot encrypt.

@@ -164,7 +164,17 @@ pub fn under_way(n: &NodeStatus) -> Vec<String> {
             (!it.problem.is_empty()).then(|| localize(m::StatusEncryption { problem: &it.problem }));
         rewriting(it).into_iter().chain(problem)
     });
-    receiving.into_iter().chain(change).chain(background).chain(encryption).collect()
+    receiving.into_iter().chain(change).chain(background).chain(encryption).chain(audit_backlog(n)).collect()
+}
+
+/// Describes a node's uncopied audit records. A busy node always has those of the last few seconds, which are not worth a line.
+pub(super) fn audit_backlog(node: &NodeStatus) -> Option<String> {
+    let backlog = node.audit_backlog.filter(|it| it.records > 0)?;
+    let (count, seconds) = (grouped(backlog.records), backlog.age_ms / 1000);
+    match node.state() {
+        NodeState::Unspecified => Some(localize(m::StatusAuditBacklogKnown { count })),
+        _ => (seconds >= 5).then(|| localize(m::StatusAuditBacklog { count, seconds })),
+    }
 }
 
 fn status_row(n: &NodeStatus, nodes: &[NodeStatus]) -> Vec<String> {

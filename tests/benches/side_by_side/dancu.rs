@@ -137,8 +137,8 @@ impl Dancu {
     /// Removes the node that was started last, which has this id, with its data.
     pub async fn remove_last(&mut self, node_id: u64) -> Result<(), String> {
         let mut node = self.fleet.nodes.pop().ok_or("there is no node")?;
-        node.kill().and_then(|()| node.wipe()).map_err(|e| e.to_string())?;
-        self.client(AGENCY, 0)?.remove_node(node_id).await.map_err(|e| e.to_string())
+        self.client(AGENCY, 0)?.remove_node(node_id).await.map_err(|e| e.to_string())?;
+        node.kill().and_then(|()| node.wipe()).map_err(|e| e.to_string())
     }
 
     /// A client of all nodes that starts with the node at index `first`. It has the operators' certificates and the agency's,

@@ -53,3 +53,7 @@ enroll-not-stored = { $address } did not confirm that it has stored its certific
 enroll-not-started = { $name } has its certificates, but has not started. Check its log, and then run this command again
 node-check-not-audited = `audit.enabled` is false, so the reads that this node serves will be missing from the audit trail
 remove-ends-backup = node { $node } wrote a backup, which now ends. Set [backup] on another node
+remove-drained = node { $node } is no longer a member; stop it and delete its data directory
+remove-undrained = node { $node } is no longer a member, but was not drained. Stop it and KEEP ITS DATA DIRECTORY if it still exists: it may hold the only copy of its last audit records
+remove-lost = at least { $count } audit records of this node are LOST from the audit trail
+remove-stalled = the node was not removed: a majority of the remaining voters lacks { $count } of its audit records, and copying makes no progress. Check their logs and retry, or accept the loss with --force

@@ -53,3 +53,7 @@ enroll-not-stored = { $address } chưa xác nhận đã lưu chứng thư: { $er
 enroll-not-started = { $name } đã có chứng thư nhưng chưa khởi động. Hãy xem nhật ký của nút, rồi chạy lại lệnh này
 node-check-not-audited = `audit.enabled` đang tắt, nên các lượt đọc mà nút này phục vụ sẽ không có trong nhật ký truy cập
 remove-ends-backup = nút { $node } từng ghi bản sao lưu, và việc sao lưu đó nay đã dừng. Hãy đặt [backup] ở một nút khác
+remove-drained = nút { $node } không còn là thành viên; hãy dừng nút và xóa thư mục dữ liệu của nút
+remove-undrained = nút { $node } không còn là thành viên, nhưng nhật ký chưa được sao chép hết. Hãy dừng nút và GIỮ LẠI THƯ MỤC DỮ LIỆU nếu còn: đó có thể là bản duy nhất của các bản ghi truy cập cuối cùng
+remove-lost = ít nhất { $count } bản ghi truy cập của nút này ĐÃ MẤT khỏi nhật ký truy cập
+remove-stalled = nút chưa bị gỡ: đa số các nút bỏ phiếu còn lại thiếu { $count } bản ghi truy cập của nút, và việc sao chép không tiến triển. Hãy xem nhật ký của các nút đó rồi thử lại, hoặc chấp nhận mất bằng --force

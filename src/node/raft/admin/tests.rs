@@ -131,7 +131,7 @@ async fn repeated_add_changes_nothing() {
     assert_eq!(site.add(site.address(province)).await.unwrap(), added);
     assert_eq!(membership(), before);
 
-    site.admin(Op::Remove(RemoveNodeRequest { node_id: added.node_id })).await.unwrap();
+    site.admin(Op::Remove(RemoveNodeRequest { node_id: added.node_id, ..Default::default() })).await.unwrap();
     assert_rejected(site.add(address).await, "was removed");
     site.init(1, &[1]).await.unwrap();
     assert_rejected(site.add(site.address(1)).await, "belongs to another cluster");

@@ -8,21 +8,22 @@ use std::time::Duration;
 use dancu_proto::cluster::{Member, NodeStatus};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse,
-    ConfirmRequest, ConfirmResponse, FenceRequest, FenceResponse, ForwardRequest, HoldLevelRequest,
-    IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest, ReadAuditExcerptRequest,
-    ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
+    ConfirmRequest, ConfirmResponse, DrainRequest, FenceRequest, FenceResponse, ForwardRequest,
+    HoldLevelRequest, IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest,
+    ReadAuditExcerptRequest, ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
 };
 use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Command, Reply};
 use dancu_runtime::trace;
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::time::Instant;
-use tonic::{Code, Request, Status};
+use tonic::{Code, Request, Response, Status};
 
 use crate::raft::clocks::Clocks;
 use crate::raft::error::ProposeError;
 use crate::raft::levels::Offers;
-use crate::raft::peer::channel::{self, Client, KEEP_ALIVE, Me, To};
+use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, Me, To};
+use crate::raft::peer::chunk_size::ChunkSize;
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::round_trip::RoundTrips;
 use crate::raft::stall::LastResponse;
@@ -43,7 +44,7 @@ const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for a node to store its new identity.
 const ADOPT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The client for this node's calls to its peers. It keeps two connections to each peer, opened at the first call.
+/// The client for this node's calls to its peers. It keeps three connections to each peer, each opened at its first call.
 pub struct PeerCalls {
     me: Me,
     peers: Mutex<HashMap<(u64, String), Peer>>,
@@ -62,6 +63,9 @@ struct Peer {
     urgent: Client,
     confirm: Vec<PersistentStream<ConfirmRequest, ConfirmResponse>>,
     round_trips: RoundTrips,
+    /// Only for audit records, which may fill a slow link.
+    bulk: Client,
+    chunk_size: ChunkSize,
 }
 
 /// Keeps the stream for the next request. After a failure the other streams of the same connection are dropped too.
@@ -114,11 +118,17 @@ impl PeerCalls {
         let peer = match peers.entry((member.node_id, member.peer_address.clone())) {
             Entry::Occupied(there) => there.into_mut(),
             Entry::Vacant(free) => {
-                let connect = || channel::client(&self.me, To::member(member.node_id, member), KEEP_ALIVE);
-                let (client, urgent) =
-                    connect().and_then(|client| Ok((client, connect()?))).map_err(|e| bad_address(&e))?;
-                let round_trips = RoundTrips::default();
-                free.insert(Peer { client, read_index: Vec::new(), urgent, confirm: Vec::new(), round_trips })
+                let to = To::member(member.node_id, member);
+                let connect = |within| channel::client(&self.me, to, within).map_err(|e| bad_address(&e));
+                free.insert(Peer {
+                    client: connect(KEEP_ALIVE)?,
+                    read_index: Vec::new(),
+                    urgent: connect(KEEP_ALIVE)?,
+                    confirm: Vec::new(),
+                    round_trips: RoundTrips::default(),
+                    bulk: connect(BULK_KEEP_ALIVE)?,
+                    chunk_size: ChunkSize::default(),
+                })
             }
         };
         Ok(act(peer))
@@ -254,8 +264,34 @@ impl PeerCalls {
         from: u64,
         timeout: Duration,
     ) -> Result<ReadAuditResponse, Status> {
-        let request = timed(ReadAuditRequest { from }, timeout);
-        Ok(self.to(member)?.read_audit(request).await?.into_inner())
+        self.read_chunk(member, |mut client, max_bytes| async move {
+            client.read_audit(timed(ReadAuditRequest { from, max_bytes }, timeout)).await
+        })
+        .await
+    }
+
+    /// Makes a call whose response is sized to the link.
+    async fn read_chunk<T: Message, F: Future<Output = Result<Response<T>, Status>>>(
+        &self,
+        member: &Member,
+        call: impl FnOnce(Client, u32) -> F,
+    ) -> Result<T, Status> {
+        let (client, max_bytes) = self.with(member, |peer| (peer.bulk.clone(), peer.chunk_size.bytes()))?;
+        let begun = Instant::now();
+        let response = call(client, max_bytes).await.map(Response::into_inner);
+        self.with(member, |peer| match &response {
+            Ok(response) => peer.chunk_size.record(response.encoded_len(), begun.elapsed()),
+            Err(_) => peer.chunk_size = ChunkSize::default(),
+        })?;
+        response
+    }
+
+    /// Makes a member stop serving before its removal, and returns its audit logs.
+    ///
+    /// # Errors
+    /// The call's status; `UNIMPLEMENTED` from earlier versions.
+    pub(crate) async fn drain(&self, member: &Member) -> Result<Vec<AuditLogExtent>, Status> {
+        Ok(self.to(member)?.drain(DrainRequest {}).await?.into_inner().logs)
     }
 
     /// Asks a member which audit logs it has, within `timeout`.
@@ -282,8 +318,12 @@ impl PeerCalls {
         from: u64,
         timeout: Duration,
     ) -> Result<AuditExcerpt, Status> {
-        let request = timed(ReadAuditExcerptRequest { node_id, from }, timeout);
-        Ok(self.to(member)?.read_audit_excerpt(request).await?.into_inner().excerpt.unwrap_or_default())
+        let response = self.read_chunk(member, |mut client, max_bytes| async move {
+            client
+                .read_audit_excerpt(timed(ReadAuditExcerptRequest { node_id, from, max_bytes }, timeout))
+                .await
+        });
+        Ok(response.await?.excerpt.unwrap_or_default())
     }
 
     /// Asks a member for its status.

@@ -1,6 +1,6 @@
 //! The protocol between nodes.
 //!
-//! A node keeps up to four connections to each peer, called *channels*, so that a heartbeat or a vote request is never queued
+//! A node keeps up to five connections to each peer, called *channels*, so that a heartbeat or a vote request is never queued
 //! behind a snapshot:
 //!
 //! - The **log channel** carries `Append`, a long-lived stream of entries from the leader. The receiver acknowledges the entries
@@ -10,6 +10,7 @@
 //!   `Confirm`, which is described below. Between voters this channel is always open, because a candidate has no time to connect.
 //! - The **snapshot channel** carries `OfferSnapshot` and `SendSnapshot` from the leader. A transfer resumes after an
 //!   interruption.
+//! - The **bulk channel** carries audit records, in chunks that are sized to the link (see `chunk_size`).
 //! - The **call channel** carries all other calls. For example, `Forward` and `Admin` pass writes and administrative requests to
 //!   the leader. `Adopt` assigns a cluster and an id to a new node, `NodeStatus` returns a node's status, and `Identify` checks
 //!   whether a node's data directory was cloned or rolled back.
@@ -33,6 +34,7 @@
 pub mod append;
 pub mod auth;
 pub mod channel;
+pub(crate) mod chunk_size;
 pub mod client;
 mod commit_piggyback;
 pub mod network;

@@ -24,12 +24,13 @@ use dancu_domain::level::{HIGHEST, LOWEST};
 use dancu_proto::peer::peer_server::{Peer, PeerServer};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse, AppendDone,
-    AppendRequest, AppendResponse, ConfirmRequest, ConfirmResponse, FenceRequest, FenceResponse,
-    ForwardRequest, ForwardResponse, HoldLevelRequest, HoldLevelResponse, IdentifyRequest, IdentifyResponse,
-    ListAuditLogsRequest, ListAuditLogsResponse, NodeStatusRequest, NodeStatusResponse, OfferSnapshotRequest,
-    OfferSnapshotResponse, ReadAuditExcerptRequest, ReadAuditExcerptResponse, ReadAuditRequest,
-    ReadAuditResponse, ReadIndexRequest, ReadIndexResponse, SendSnapshotResponse, SnapshotChunk,
-    TransferLeaderResponse, VoteRequest, VoteResponse, append_response, snapshot_chunk,
+    AppendRequest, AppendResponse, ConfirmRequest, ConfirmResponse, DrainRequest, DrainResponse,
+    FenceRequest, FenceResponse, ForwardRequest, ForwardResponse, HoldLevelRequest, HoldLevelResponse,
+    IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, ListAuditLogsResponse, NodeStatusRequest,
+    NodeStatusResponse, OfferSnapshotRequest, OfferSnapshotResponse, ReadAuditExcerptRequest,
+    ReadAuditExcerptResponse, ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
+    SendSnapshotResponse, SnapshotChunk, TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
+    snapshot_chunk,
 };
 use dancu_proto::store::SnapshotManifest;
 use dancu_runtime::cork::Corked;
@@ -47,7 +48,7 @@ use crate::raft::peer::progress::Progress;
 use crate::raft::peer::{auth, snapshot};
 use crate::raft::replica::Replica;
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
-use crate::tasks::{audit_copies, audit_sync};
+use crate::tasks::{audit_copies, draining};
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::state::{Incoming, Snapshot};
 
@@ -401,8 +402,7 @@ impl Peer for PeerService {
         request: Request<ReadAuditRequest>,
     ) -> Result<Response<ReadAuditResponse>, Status> {
         let (replica, from) = self.admit_member(&request)?.verified().await?;
-        let position = request.into_inner().from;
-        audit_sync::read(&replica, from, position).await.map(Response::new)
+        audit_copies::read_own(&replica, from, request.into_inner()).await.map(Response::new)
     }
 
     async fn list_audit_logs(
@@ -418,9 +418,14 @@ impl Peer for PeerService {
         request: Request<ReadAuditExcerptRequest>,
     ) -> Result<Response<ReadAuditExcerptResponse>, Status> {
         let (replica, _) = self.admit_member(&request)?.verified().await?;
-        let ReadAuditExcerptRequest { node_id, from } = request.into_inner();
-        let excerpt = audit_copies::read(&replica, node_id, from).await?;
+        let ReadAuditExcerptRequest { node_id, from, max_bytes } = request.into_inner();
+        let excerpt = audit_copies::read(&replica, node_id, from, max_bytes).await?;
         Ok(Response::new(ReadAuditExcerptResponse { excerpt: Some(excerpt) }))
+    }
+
+    async fn drain(&self, request: Request<DrainRequest>) -> Result<Response<DrainResponse>, Status> {
+        let (replica, _) = self.admit_central(&request)?.verified().await?;
+        Ok(Response::new(DrainResponse { logs: draining::stop_serving(&replica).await? }))
     }
 
     async fn identify(

@@ -8,8 +8,8 @@ use dancu_messages::api;
 use dancu_proto::cluster::{
     AddNodeResponse, ConfirmRecoveryRequest, ConfirmRecoveryResponse, DigestRequest, DigestResponse,
     EndedCluster, InitRequest, InitResponse, MoveNodeResponse, PromoteResponse, RaiseLevelResponse,
-    ReadRecoveryRequest, ReadRecoveryResponse, RemoveNodeResponse, RotateReceiptKeyResponse, StatusRequest,
-    StatusResponse, TransferLeadershipResponse, TriggerSnapshotResponse,
+    ReadRecoveryRequest, ReadRecoveryResponse, RotateReceiptKeyResponse, StatusRequest, StatusResponse,
+    TransferLeadershipResponse, TriggerSnapshotResponse,
 };
 use dancu_proto::peer::admin_request::Op;
 use dancu_proto::peer::{AdminRequest, AdminResponse};
@@ -37,8 +37,7 @@ service! {
     };
     order remove_node(RemoveNodeRequest) -> RemoveNodeResponse = async |order, it| {
         check_node_id(it.node_id)?;
-        order.run_on_leader(Op::Remove(it)).await?;
-        Ok(RemoveNodeResponse {})
+        Ok(order.run_on_leader(Op::Remove(it)).await?.removal.unwrap_or_default())
     };
     order move_node(MoveNodeRequest) -> MoveNodeResponse = async |order, it| {
         check_node_id(it.node_id)?;

@@ -18,14 +18,12 @@ use super::Archiving;
 use crate::raft::leader;
 use crate::raft::replica::{Replica, upgrade_after};
 use crate::tasks::audit_copies;
+use crate::tasks::audit_fetch::CHUNK_TIMEOUT;
 use dancu_store::backup::trail::{LogState, Logs, Manifest, TrailArchiver};
 use dancu_store::backup::{Archive, BackupError};
 
 /// Timeout for a central node to list its logs. A node that does not respond delays each round by this much.
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Timeout for one excerpt of a few megabytes, which may come over a slow link.
-const READ_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// The nodes that have listed their logs. This node comes first.
 struct Sources<'a> {
@@ -139,7 +137,8 @@ impl<'a> Sources<'a> {
         let state = &self.replica.state;
         for (node_id, log) in &mut logs {
             log.name = state.node(*node_id)?.unwrap_or_default().name;
-            log.public_key = hex(&state.audit_checkpoint(*node_id)?.unwrap_or_default().public_key);
+            let committed = state.audit_checkpoint(*node_id)?.unwrap_or_default();
+            (log.public_key, log.known) = (hex(&committed.public_key), log.known.max(committed.size));
         }
         Ok(Manifest { origin: self.replica.signs_as().cluster_id, at_ms, logs })
     }
@@ -158,9 +157,9 @@ impl Logs for Sources<'_> {
         for (member, _) in holders {
             let read = match member {
                 Some(member) => {
-                    self.replica.calls.read_audit_excerpt(member, node_id, from, READ_TIMEOUT).await
+                    self.replica.calls.read_audit_excerpt(member, node_id, from, CHUNK_TIMEOUT).await
                 }
-                None => audit_copies::read(self.replica, node_id, from).await,
+                None => audit_copies::read(self.replica, node_id, from, 0).await,
             };
             match read {
                 Ok(excerpt) => return Ok(excerpt),

@@ -50,9 +50,15 @@ impl Audit {
     pub fn present(&self, node_id: u64) -> Present {
         let Ok(Some(segments)) = self.segments_of(node_id) else { return Present::default() };
         let (first, size) = (segments.first(), segments.size());
-        let last = segments.read(size.saturating_sub(1), 0).unwrap_or_default().into_iter().next();
-        let last = last.and_then(|(position, bytes)| record::outline(&bytes, node_id, position).ok());
-        Present { first, size, last_ms: last.map_or(0, |last| last.time_ms) }
+        Present { first, size, last_ms: self.time_of(node_id, size.saturating_sub(1)).unwrap_or(0) }
+    }
+
+    /// The time of a record, if it can be read. Blocks.
+    #[doc(hidden)]
+    pub fn time_of(&self, node_id: u64, position: u64) -> Option<u64> {
+        let (position, bytes) =
+            self.segments_of(node_id).ok()??.read(position, 0).ok()?.into_iter().next()?;
+        Some(record::outline(&bytes, node_id, position).ok()?.time_ms)
     }
 
     /// The newest checkpoint that is stored next to a log. Blocks.
@@ -147,11 +153,11 @@ impl Archive {
         if held < first {
             return Err(AuditError::Closed(format!("records {held} to {} are missing", first - 1)));
         }
-        let held = self.take(node_id, held, &excerpt::frames_from(excerpt, held), known, None)?;
+        let held = self.append(node_id, held, &excerpt::frames_from(excerpt, held), None)?;
         for checkpoint in &excerpt.checkpoints {
-            self.take(node_id, held, &[], known, Some(checkpoint))?;
+            self.append(node_id, held, &[], Some(checkpoint))?;
         }
-        Ok(())
+        self.observe(node_id, known, 0)
     }
 
     /// Deletes a copy, and also the index, which can be rebuilt from the logs. Only a restore may call this, because nothing else

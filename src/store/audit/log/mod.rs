@@ -128,6 +128,8 @@ struct Waiting {
     closed: Option<Arc<str>>,
     /// True if the log was closed because the disk was full.
     is_full: bool,
+    /// True while records are rejected although the log is healthy.
+    is_paused: bool,
 }
 
 impl Writer {
@@ -280,6 +282,9 @@ impl Log {
             if let Some(reason) = &waiting.closed {
                 return Err(AuditError::Closed(reason.to_string()));
             }
+            if waiting.is_paused {
+                return Err(AuditError::Closed("it is paused".to_owned()));
+            }
             record.position = waiting.next;
             let before = waiting.frames.len();
             // Encode under the lock. It is quick, and a separate buffer for each record would cost more.
@@ -357,6 +362,14 @@ impl Log {
             disk.forget(position)?;
         }
         Ok(())
+    }
+
+    /// Rejects further records, or accepts them again. Returns the number of records accepted so far.
+    #[doc(hidden)]
+    pub fn set_paused(&self, is_paused: bool) -> u64 {
+        let mut waiting = self.writer.waiting.lock();
+        waiting.is_paused = is_paused;
+        waiting.next
     }
 
     /// Stops accepting records, and reports `reason` to callers from now on.

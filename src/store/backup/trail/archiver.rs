@@ -204,7 +204,8 @@ impl<L: Logs> Round<'_, L> {
             return Err(format!("no central node has its record {from}"));
         }
         while end < self.log.size && (frames.len() as u64) < FULL_BYTES {
-            let next = self.source.read(self.owner.node_id, end).await?;
+            // What has arrived is uploaded, so that a link that keeps breaking still makes progress.
+            let Ok(next) = self.source.read(self.owner.node_id, end).await else { break };
             if next.first != end || next.frames.is_empty() {
                 break;
             }

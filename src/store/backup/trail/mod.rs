@@ -39,7 +39,7 @@ mod writes;
 
 pub use archiver::{Logs, TrailArchiver};
 pub use manifest::{LogState, Manifest};
-pub use report::{TrailLog, TrailReport};
+pub use report::{TrailBacklog, TrailLog, TrailReport};
 pub(super) use restore::verify;
 pub use restore::{ClusterLogs, restore};
 pub use writes::LaterWrites;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use dancu_proto::registry::AuditGap;
 use serde::{Deserialize, Serialize};
 
-use super::manifest::LogState;
+use super::manifest::{LogState, Manifest};
 use super::pieces::{self, Piece, Stretch};
 use crate::backup::archive::Archive;
 use crate::backup::error::BackupError;
@@ -13,6 +13,9 @@ use crate::backup::error::BackupError;
 /// A record's time precedes its fsync, and a central node notes the size of a log only after it has stored the records. A log
 /// therefore counts as complete only up to this long before its size was noted.
 const OBSERVATION_DELAY_MS: u64 = 2000;
+
+/// A node that no central node has reached for this long may have a backlog of unknown size.
+const UNREACHED_MS: u64 = 10_000;
 
 /// The audit trail in a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +32,38 @@ pub struct TrailReport {
     pub problems: Vec<String>,
     /// The number of records of writes that a restore has undone. The restored audit trail contains them.
     pub undone_writes: u64,
+    /// The members whose logs the central nodes had not fully copied at `newest_ms`. A restore lists these under `missing` instead.
+    #[serde(default)]
+    pub backlog: Vec<TrailBacklog>,
+}
+
+/// The records that a backup lacks because they exist only on the node that wrote them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TrailBacklog {
+    pub node_id: u64,
+    pub name: String,
+    /// The number of such records that the central nodes know of.
+    pub records: u64,
+    /// When a central node last reached the node, in milliseconds since 1970-01-01T00:00:00Z; `None` if that is unknown. The node
+    /// may have answered any number of reads since.
+    pub reached_ms: Option<u64>,
+}
+
+impl Manifest {
+    pub(super) fn backlog(&self) -> Vec<TrailBacklog> {
+        let is_behind = |log: &LogState| {
+            log.known > log.size || self.at_ms.saturating_sub(log.known_at_ms) > UNREACHED_MS
+        };
+        let behind = self.logs.iter().filter(|(_, log)| log.is_member && is_behind(log));
+        let backlog = behind.map(|(node_id, log)| TrailBacklog {
+            node_id: *node_id,
+            name: log.name.clone(),
+            records: log.known.saturating_sub(log.size),
+            reached_ms: Some(log.known_at_ms).filter(|at_ms| *at_ms > 0),
+        });
+        backlog.collect()
+    }
 }
 
 /// The consecutive records of one log that can be restored.
@@ -126,7 +161,7 @@ impl Archive {
         let manifest = self.trail_manifest().await?.unwrap_or_default();
         let found = self.trail_pieces().await?;
         let newest_ms = Some(manifest.at_ms).filter(|at_ms| *at_ms > 0);
-        let mut report = TrailReport { newest_ms, ..TrailReport::default() };
+        let mut report = TrailReport { newest_ms, backlog: manifest.backlog(), ..TrailReport::default() };
         for node_id in manifest.logs.keys().chain(found.keys()).collect::<BTreeSet<_>>() {
             let log = manifest.logs.get(node_id).cloned().unwrap_or_default().on_central_nodes();
             let pieces = found.get(node_id).map_or(&[][..], Vec::as_slice);

@@ -137,6 +137,7 @@ pub(in crate::backup) async fn verify(
     cluster: &ClusterLogs,
 ) -> Result<TrailReport, BackupError> {
     let mut reader = Reader::open(source, cluster, None).await?;
+    reader.report.backlog = reader.archives[0].manifest.backlog();
     let at_ms = reader.report.newest_ms.unwrap_or(0);
     for node_id in reader.node_ids() {
         let (log, pieces) = reader.plan(node_id);

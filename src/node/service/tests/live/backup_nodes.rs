@@ -59,7 +59,7 @@ async fn stopped_backup_is_reported_after_a_restart_until_its_node_reports_none(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn removed_node_no_longer_counts_as_a_stopped_backup() {
     let cluster = with_stopped_backup().await;
-    cluster.admin(Op::Remove(RemoveNodeRequest { node_id: 2 })).await.unwrap();
+    cluster.admin(Op::Remove(RemoveNodeRequest { node_id: 2, ..Default::default() })).await.unwrap();
     reports(&cluster.nodes[0], BackupHealth::Absent, 0).await;
     cluster.nodes[0].stop().await;
 }

@@ -147,7 +147,11 @@ async fn removed_node_refuses_at_once_with_the_reason() {
             begun.elapsed()
         })
     };
-    server.admin().remove_node(RemoveNodeRequest { node_id: added.node_id }).await.unwrap();
+    server
+        .admin()
+        .remove_node(RemoveNodeRequest { node_id: added.node_id, ..Default::default() })
+        .await
+        .unwrap();
     assert!(reading.await.unwrap() < read_timeout, "the read went on until its deadline");
     eventually(|| async { node.readiness().is_err_and(|why| why.contains("removed from the cluster")) })
         .await;
@@ -159,7 +163,8 @@ async fn removed_node_refuses_at_once_with_the_reason() {
     let status = node.status();
     assert_eq!(status.state(), NodeState::OutOfService);
     assert!(status.problem.contains("removed from the cluster"), "{}", status.problem);
-    let remove = AdminRequest { op: Some(Op::Remove(RemoveNodeRequest { node_id: 1 })) };
+    let remove =
+        AdminRequest { op: Some(Op::Remove(RemoveNodeRequest { node_id: 1, ..Default::default() })) };
     let refused = node.admin(remove, Instant::now() + read_timeout).await.unwrap_err();
     assert!(refused.to_string().contains("removed from the cluster"), "{refused}");
     node.stop().await;

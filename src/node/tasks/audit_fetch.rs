@@ -1,0 +1,165 @@
+//! Keeps a voter's copies of all audit logs up to date.
+//!
+//! A voter fetches each log from the node that writes it. If that node is slow, down or no longer a member, the voter takes what
+//! any other central node has. A new voter thus gets the whole audit trail.
+//!
+//! A *transfer* fetches from one node until it has everything, in chunks that are sized to the link (see `peer::chunk_size`). Each
+//! chunk is durable before the next is requested. Callers may stop waiting for a transfer, but never cancel it, so it makes progress
+//! at any link speed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_proto::cluster::{Member, NodeRole};
+use dancu_proto::store::AuditLogExtent;
+use futures::future::join_all;
+use parking_lot::Mutex;
+use tokio::time::{Instant, timeout_at};
+
+use crate::raft::leader;
+use crate::raft::replica::Replica;
+use dancu_store::audit::{self, Audit};
+
+/// Timeout for one chunk. Only a sudden loss of bandwidth, or a release that ignores the requested size, comes close to it.
+pub(super) const CHUNK_TIMEOUT: Duration = Duration::from_mins(2);
+
+/// Timeout for a central node to list its logs.
+const LIST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A log that was completely fetched from its writer this recently is not also fetched from other copies.
+const RECENTLY: Duration = Duration::from_secs(3);
+
+/// Why a transfer ended early.
+type Failure = Box<dyn std::error::Error + Send + Sync>;
+
+type Lock = Arc<tokio::sync::Mutex<()>>;
+
+/// What a transfer fetches from a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Subject {
+    OwnLog,
+    Copies,
+}
+
+/// The transfers to this node.
+#[derive(Default)]
+pub struct Transfers {
+    /// A lock for each source, which its running transfer holds.
+    running: Mutex<BTreeMap<(u64, Subject), Lock>>,
+    /// When each log was last completely fetched from its writer.
+    caught_up: Mutex<BTreeMap<u64, Instant>>,
+    /// Only one central node sends its copies at a time, so that no record is transferred twice.
+    copying: tokio::sync::Mutex<()>,
+}
+
+/// Starts a transfer from each member as soon as its previous one has ended, and waits for them until `deadline`.
+pub(super) async fn fetch(replica: &Arc<Replica>, audit: &Arc<Audit>, deadline: Instant) {
+    // The voters could never catch up with copies that keep growing.
+    if replica.draining.is_active() {
+        return;
+    }
+    let mut transfers = Vec::new();
+    for (member, _) in leader::others(&replica.raft) {
+        if member.role() == NodeRole::Central {
+            transfers.push(transfer(replica.clone(), audit.clone(), member.clone(), Subject::Copies));
+        }
+        transfers.push(transfer(replica.clone(), audit.clone(), member, Subject::OwnLog));
+    }
+    drop(timeout_at(deadline, join_all(transfers)).await);
+}
+
+async fn transfer(replica: Arc<Replica>, audit: Arc<Audit>, source: Member, subject: Subject) {
+    let lock = replica.transfers.running.lock().entry((source.node_id, subject)).or_default().clone();
+    let running = lock.lock_owned().await;
+    let task = replica.stopping.clone().run_until_cancelled_owned(async move {
+        let outcome = match subject {
+            Subject::OwnLog => fetch_own_log(&replica, &audit, &source).await,
+            Subject::Copies => fetch_copies(&replica, &audit, &source).await,
+        };
+        if let Err(error) = outcome {
+            tracing::debug!(node_id = source.node_id, ?subject, %error, "fetching audit records failed");
+        }
+        drop(running);
+    });
+    drop(tokio::spawn(task).await);
+}
+
+/// Fetches all missing records of a member's log.
+async fn fetch_own_log(replica: &Replica, audit: &Arc<Audit>, member: &Member) -> Result<(), Failure> {
+    let (node_id, mut goal) = (member.node_id, None);
+    loop {
+        // The first access opens the copy, which may take a while.
+        let copies = audit.clone();
+        let held = audit::blocking(move || copies.archive().coverage(node_id)).await??.held;
+        let response = replica.calls.read_audit(member, held, CHUNK_TIMEOUT).await?;
+        let (copies, first, size) = (audit.clone(), response.first, response.size);
+        if first > held {
+            if held > 0 || has_longer_copy(replica, node_id, first).await {
+                return Err(format!("that node has deleted its records {held} to {}", first - 1).into());
+            }
+            audit::blocking(move || copies.archive().begin_after(node_id, first, &response.frontier))
+                .await??;
+            continue;
+        }
+        let (last, is_empty) = (replica.state.audit_checkpoint(node_id)?, response.frames.is_empty());
+        let take = move || copies.archive().take(node_id, held, &response.frames, size, last.as_ref());
+        if audit::blocking(take).await?? >= *goal.get_or_insert(size) || is_empty {
+            replica.transfers.caught_up.lock().insert(node_id, Instant::now());
+            return Ok(());
+        }
+    }
+}
+
+/// True if another voter still has records of a log from before `first`. A copy cannot be extended backward, so it must start there.
+async fn has_longer_copy(replica: &Replica, node_id: u64, first: u64) -> bool {
+    let voters = leader::others(&replica.raft).filter(|(_, is_voter)| *is_voter);
+    let listing =
+        voters.map(|(voter, _)| async move { replica.calls.list_audit_logs(&voter, LIST_TIMEOUT).await });
+    let mut copies = join_all(listing).await.into_iter().flatten().flatten();
+    copies.any(|copy| copy.node_id == node_id && copy.first < first && first <= copy.size)
+}
+
+/// Fetches what a central node has of the logs whose writers do not supply them.
+async fn fetch_copies(replica: &Replica, audit: &Arc<Audit>, central: &Member) -> Result<(), Failure> {
+    let logs = replica.calls.list_audit_logs(central, LIST_TIMEOUT).await?;
+    let _turn = replica.transfers.copying.lock().await;
+    let mut outcome = Ok(());
+    for log in logs {
+        let is_supplied =
+            replica.transfers.caught_up.lock().get(&log.node_id).is_some_and(|at| at.elapsed() < RECENTLY);
+        if !is_supplied && ![replica.identity.node_id, central.node_id].contains(&log.node_id) {
+            // One unusable log must not prevent fetching the others.
+            outcome = outcome.and(fetch_copy(replica, audit, central, log).await);
+        }
+    }
+    outcome
+}
+
+/// Fetches the records and checkpoints that a central node's copy has beyond this node's copy.
+async fn fetch_copy(
+    replica: &Replica,
+    audit: &Arc<Audit>,
+    central: &Member,
+    theirs: AuditLogExtent,
+) -> Result<(), Failure> {
+    let (node_id, mut last) = (theirs.node_id, None);
+    if leader::is_member(&replica.raft, node_id) {
+        let copies = audit.clone();
+        audit::blocking(move || copies.archive().observe(node_id, theirs.known, theirs.known_at_ms))
+            .await??;
+    }
+    loop {
+        let copies = audit.clone();
+        let own = audit::blocking(move || copies.extent(node_id)).await?.unwrap_or_default();
+        // An excerpt has only the checkpoints that end at one of its records.
+        let from = if theirs.signed > own.signed { own.size.min(theirs.signed - 1) } else { own.size };
+        if from >= theirs.size || last.replace(from) == Some(from) {
+            return Ok(());
+        }
+        let excerpt = replica.calls.read_audit_excerpt(central, node_id, from, CHUNK_TIMEOUT).await?;
+        let (key, copies) =
+            (replica.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key, audit.clone());
+        audit::blocking(move || copies.extend_copy(node_id, &excerpt, theirs.size, &key)).await??;
+    }
+}

@@ -1,0 +1,249 @@
+//! Drains a node before its removal, so that the audit trail keeps every read that the node has answered.
+//!
+//! 1. The leader calls `Peer.Drain`. The node pauses its audit log, and can therefore answer no more reads. It signs the log, and
+//!    returns the final sizes of all logs that it has.
+//! 2. The voters fetch records as they always do (see `audit_fetch`).
+//! 3. The leader repeats the call until a majority of the remaining voters has everything, and then removes the node.
+//!
+//! If the calls stop, the node serves again, but only once a quorum has confirmed that it is still a member.
+//!
+//! | A node that cannot be drained | is removed |
+//! |---|---|
+//! | runs with an empty data directory | always, because nothing more can be saved |
+//! | is not running, and has no uncopied records that the cluster knows of | with the advice to keep its data directory |
+//! | has such records, or may still be answering reads | only by force |
+
+#[cfg(test)]
+mod tests;
+
+use std::io::ErrorKind;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use dancu_proto::cluster::{Member, RemoveNodeRequest, RemoveNodeResponse};
+use dancu_proto::store::AuditLogExtent;
+use dancu_store::audit::Audit;
+use dancu_store::testing::defect::{self, Defect};
+use futures::future::join_all;
+use parking_lot::Mutex;
+use tokio::net::TcpStream;
+use tokio::time::{Instant, sleep, timeout};
+use tonic::{Code, Status};
+
+use crate::raft::error::Error;
+use crate::raft::leader;
+use crate::raft::peer::channel::To;
+use crate::raft::peer::client::adopt;
+use crate::raft::replica::Replica;
+use crate::tasks::audit_copies::{self, unavailable};
+use crate::tasks::audit_sync;
+
+/// How long after the leader's last call a node considers its removal abandoned.
+const ABANDONED_AFTER: Duration = Duration::from_secs(30);
+
+/// Timeout for the node to respond, and how long a request with `poll` or `force` waits for the copies.
+const TIMEOUT: Duration = Duration::from_secs(3);
+
+/// Timeout for a step that may fail without failing the removal.
+const STEP_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The pause between two comparisons of the copies.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Whether this node is being drained.
+#[derive(Default)]
+pub struct Draining {
+    /// The time of the leader's last call. Locked while the node stops or resumes serving.
+    requested: Mutex<Option<Instant>>,
+    /// True while `requested` is set. Requests read this without the lock.
+    is_active: AtomicBool,
+}
+
+impl Draining {
+    pub(crate) fn is_active(&self) -> bool {
+        self.is_active.load(Ordering::Acquire)
+    }
+}
+
+/// Handles `Peer.Drain`.
+///
+/// # Errors
+/// `UNAVAILABLE` if this node's audit log cannot be read.
+pub async fn stop_serving(replica: &Replica) -> Result<Vec<AuditLogExtent>, Status> {
+    let Some(audit) = &replica.audit else { return Ok(Vec::new()) };
+    let log = audit.log().map_err(unavailable)?;
+    let accepted = {
+        let mut requested = replica.draining.requested.lock();
+        if requested.replace(Instant::now()).is_none() {
+            tracing::info!("this node stops serving, because it is about to be removed");
+        }
+        replica.draining.is_active.store(true, Ordering::Release);
+        log.set_paused(true)
+    };
+    if let Some(durable) = log.durable(accepted) {
+        // A record that cannot become durable belongs to a response that is never sent.
+        drop(durable.await);
+    }
+    if let Err(error) = audit_sync::checkpoint(replica, audit, Instant::now() + STEP_TIMEOUT).await {
+        tracing::debug!(%error, "signing the last checkpoint failed; it will be retried");
+    }
+    audit_copies::list(replica).await
+}
+
+/// Serves again if this node's removal was abandoned.
+pub(super) async fn resume_if_abandoned(replica: &Replica, audit: &Audit) {
+    let is_abandoned =
+        |requested: Option<Instant>| requested.is_some_and(|at| at.elapsed() > ABANDONED_AFTER);
+    let requested = *replica.draining.requested.lock();
+    if !is_abandoned(requested) || !replica.barrier.pass(Instant::now() + STEP_TIMEOUT).await {
+        return;
+    }
+    let mut requested = replica.draining.requested.lock();
+    if let (true, Ok(log)) = (is_abandoned(*requested), audit.log()) {
+        tracing::info!("this node serves again, because its removal was abandoned");
+        *requested = None;
+        log.set_paused(false);
+        replica.draining.is_active.store(false, Ordering::Release);
+    }
+}
+
+/// The audit logs on each voter that remains. A voter that does not respond has none.
+struct Copies(Vec<Vec<AuditLogExtent>>);
+
+impl Copies {
+    async fn list(replica: &Replica, leaving: u64) -> Self {
+        let voters =
+            leader::others(&replica.raft).filter(|(it, is_voter)| *is_voter && it.node_id != leaving);
+        let listing = voters.map(|(voter, _)| async move {
+            timeout(STEP_TIMEOUT, replica.calls.list_audit_logs(&voter, STEP_TIMEOUT)).await
+        });
+        let (others, own) =
+            tokio::join!(join_all(listing), timeout(STEP_TIMEOUT, audit_copies::list(replica)));
+        Self(
+            others
+                .into_iter()
+                .chain([own])
+                .map(|logs| logs.ok().and_then(Result::ok).unwrap_or_default())
+                .collect(),
+        )
+    }
+
+    fn of_log(&self, node_id: u64) -> impl Iterator<Item = &AuditLogExtent> {
+        self.0.iter().flatten().filter(move |copy| copy.node_id == node_id)
+    }
+
+    /// The number of records in `logs` that fewer than `holders` voters have.
+    fn lacking(&self, logs: &[AuditLogExtent], holders: usize) -> u64 {
+        let lacking = |log: &AuditLogExtent| {
+            let mut sizes: Vec<u64> = self.of_log(log.node_id).map(|copy| copy.size).collect();
+            sizes.sort_unstable();
+            log.size.saturating_sub(sizes.into_iter().nth_back(holders - 1).unwrap_or(0).max(log.first))
+        };
+        logs.iter().map(lacking).sum()
+    }
+}
+
+impl Replica {
+    /// Checks that this node is not being drained.
+    ///
+    /// # Errors
+    /// [`Error::NotReady`], or [`Error::Removed`] once the removal is complete.
+    pub(crate) fn check_not_draining(&self) -> Result<(), Error> {
+        if !self.draining.is_active() {
+            return Ok(());
+        }
+        self.in_service()?;
+        Err(Error::NotReady("it is being drained by `dancu cluster remove`".to_owned()))
+    }
+
+    /// Drains a member, as the leader. The member may be removed unless the result has pending records.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] if the removal needs force.
+    pub(crate) async fn drain(
+        &self,
+        member: &Member,
+        request: RemoveNodeRequest,
+    ) -> Result<RemoveNodeResponse, Error> {
+        let drained = RemoveNodeResponse { drained: true, ..RemoveNodeResponse::default() };
+        if defect::has(Defect::UndrainedRemoval) {
+            return Ok(drained);
+        }
+        if self.audit.is_none() {
+            return Ok(RemoveNodeResponse::default());
+        }
+        let begun = Instant::now();
+        loop {
+            let logs = match timeout(TIMEOUT, self.calls.drain(member)).await {
+                Ok(Ok(logs)) => logs,
+                failed => {
+                    return self
+                        .without_draining(member, request.force, failed.ok().and_then(Result::err))
+                        .await;
+                }
+            };
+            let copies = Copies::list(self, member.node_id).await;
+            let pending_audit_records = copies.lacking(&logs, copies.0.len() / 2 + 1);
+            let is_late = begun.elapsed() >= TIMEOUT;
+            // The last checkpoint travels with the next fetch. Without it, the backup could not prove the last records.
+            let signed = self.state.audit_checkpoint(member.node_id)?.map_or(0, |checkpoint| checkpoint.size);
+            let is_signed =
+                copies.of_log(member.node_id).map(|copy| copy.signed).max().unwrap_or(0) >= signed;
+            if pending_audit_records == 0 && (is_signed || is_late) {
+                return Ok(drained);
+            }
+            if is_late && request.force {
+                let lost_audit_records = copies.lacking(&logs, 1);
+                return Ok(RemoveNodeResponse {
+                    lost_audit_records,
+                    drained: lost_audit_records == 0,
+                    ..drained
+                });
+            }
+            if is_late && request.poll {
+                return Ok(RemoveNodeResponse { pending_audit_records, ..RemoveNodeResponse::default() });
+            }
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Decides on the removal of a member that could not be drained. `failure` is `None` after a timeout.
+    async fn without_draining(
+        &self,
+        member: &Member,
+        force: bool,
+        failure: Option<Status>,
+    ) -> Result<RemoveNodeResponse, Error> {
+        let (Member { node_id, name, peer_address, .. }, me) = (member, self.calls.me());
+        let address = me.addresses.of(*node_id).unwrap_or_else(|| peer_address.clone());
+        let (copies, described, connected) = tokio::join!(
+            Copies::list(self, *node_id),
+            timeout(STEP_TIMEOUT, adopt(me, To { id: 0, name: Some(name), address: &address }, "")),
+            timeout(STEP_TIMEOUT, TcpStream::connect(&address)),
+        );
+        let is_empty = matches!(described, Ok(Ok(it)) if it.cluster_id.is_empty());
+        let is_down = matches!(connected, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused);
+        let signed = self.state.audit_checkpoint(*node_id)?.map_or(0, |checkpoint| checkpoint.size);
+        let size = copies.of_log(*node_id).map(|copy| copy.known).fold(signed, u64::max);
+        let lost =
+            copies.lacking(&[AuditLogExtent { node_id: *node_id, size, ..AuditLogExtent::default() }], 1);
+        if force || is_empty || (is_down && lost == 0) {
+            return Ok(RemoveNodeResponse {
+                lost_audit_records: lost,
+                drained: is_empty,
+                pending_audit_records: 0,
+            });
+        }
+        let why = match failure {
+            _ if is_down => "it is not running".to_owned(),
+            Some(status) if status.code() == Code::Unimplemented => "it runs an earlier release".to_owned(),
+            Some(status) => status.message().to_owned(),
+            None => "it does not respond".to_owned(),
+        };
+        Err(Error::ClusterState(format!(
+            "{name} was not removed, because its audit log cannot be drained ({why}). The audit trail would lose {lost} known \
+             records, and those of all reads that it has answered since the voters last reached it. Bring it back and retry, or \
+             accept the loss with --force"
+        )))
+    }
+}

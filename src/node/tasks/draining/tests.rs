@@ -1,0 +1,112 @@
+//! Tests that membership changes keep the audit trail.
+
+use dancu_proto::cluster::PromoteRequest;
+use dancu_proto::peer::AdminRequest;
+use dancu_proto::peer::admin_request::Op;
+use dancu_proto::registry::AccessRecord;
+use dancu_runtime::config::Role;
+use tokio::net::TcpListener;
+
+use super::*;
+use crate::raft::Node;
+use crate::testing::cluster::{Cluster, deadline, eventually};
+
+/// The id of the province, which is the second node.
+const PROVINCE: u64 = 2;
+
+async fn with_province() -> Cluster {
+    let mut cluster = Cluster::formed(1, |_| ()).await;
+    cluster.start("p1", Role::Provincial).await;
+    cluster.add(cluster.address(1)).await.unwrap();
+    cluster.ready().await;
+    cluster
+}
+
+/// Records up to `most` reads, and returns how many the node could have answered.
+async fn serve(node: &Node, most: u64) -> u64 {
+    for served in 0..most {
+        let Ok(recorded) = node.audit().unwrap().record(AccessRecord::default()) else { return served };
+        if let Some(durable) = recorded.log.durable(recorded.position + 1) {
+            durable.await.unwrap();
+        }
+    }
+    most
+}
+
+async fn remove(at: &Node, node_id: u64, force: bool) -> Result<RemoveNodeResponse, Error> {
+    let op = Some(Op::Remove(RemoveNodeRequest { node_id, force, poll: false }));
+    Ok(at.admin(AdminRequest { op }, deadline()).await?.removal.unwrap())
+}
+
+fn copied(node: &Node) -> u64 {
+    node.audit().unwrap().present(PROVINCE).size
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn removal_of_a_busy_node_keeps_every_record() {
+    let cluster = with_province().await;
+    let (served, removal) =
+        tokio::join!(serve(&cluster.nodes[1], 100_000), remove(&cluster.nodes[0], PROVINCE, false));
+    assert!(removal.unwrap().drained && (1..100_000).contains(&served));
+    assert_eq!(copied(&cluster.nodes[0]), served);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn uncopied_records_are_reported_and_dropped_only_by_force() {
+    let cluster = with_province().await;
+    let [central, province] = &cluster.nodes[..] else { panic!("there are two nodes") };
+    eventually(|| async { province.audit().unwrap().fetched_by_any(&[1]).is_some() }).await;
+    // An invalid record makes the copy reject all further ones.
+    central.audit().unwrap().archive().append(PROVINCE, 0, &[1; 40], None).unwrap_err();
+    serve(province, 7).await;
+    province.audit_checkpoint(PROVINCE, deadline()).await.unwrap();
+    let is_reported =
+        || async { central.cluster_status().await[1].audit_backlog.is_some_and(|it| it.records == 7) };
+    eventually(is_reported).await;
+    eventually(|| async { province.metrics().audit_backlog_records.get() == 7 }).await;
+    province.stop().await;
+    eventually(is_reported).await;
+    let error = remove(central, PROVINCE, false).await.unwrap_err().to_string();
+    assert!(error.contains("lose 7 known records") && error.contains("--force"), "{error}");
+    let removal = remove(central, PROVINCE, true).await.unwrap();
+    assert_eq!((removal.lost_audit_records, removal.drained), (7, false));
+    central.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn silent_node_needs_force_and_a_stopped_one_is_not_called_drained() {
+    let cluster = with_province().await;
+    cluster.nodes[1].stop().await;
+    let silent = TcpListener::bind(cluster.address(1)).await.unwrap();
+    assert!(remove(&cluster.nodes[0], PROVINCE, false).await.unwrap_err().to_string().contains("--force"));
+    drop(silent);
+    assert!(!remove(&cluster.nodes[0], PROVINCE, false).await.unwrap().drained);
+    cluster.nodes[0].stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn replacement_of_the_last_holder_keeps_the_log_of_an_absent_member() {
+    let mut cluster = with_province().await;
+    serve(&cluster.nodes[1], 50).await;
+    eventually(|| async { copied(&cluster.nodes[0]) == 50 }).await;
+    cluster.nodes[1].stop().await;
+    let new = cluster.start("c2", Role::Central).await;
+    let node_id = cluster.add(cluster.address(new)).await.unwrap().node_id;
+    eventually(|| async { cluster.admin(Op::Promote(PromoteRequest { node_id })).await.is_ok() }).await;
+    eventually(|| async { remove(&cluster.nodes[new], 1, false).await.is_ok() }).await;
+    assert_eq!(copied(&cluster.nodes[new]), 50);
+    cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_serves_again_after_an_abandoned_removal() {
+    let cluster = with_province().await;
+    let (province, replica) = (&cluster.nodes[1], cluster.nodes[1].replica().unwrap());
+    stop_serving(replica).await.unwrap();
+    assert!(province.serves_stale().unwrap_err().contains("being drained") && serve(province, 1).await == 0);
+    *replica.draining.requested.lock() = Some(Instant::now() - ABANDONED_AFTER);
+    cluster.ready().await;
+    assert_eq!(serve(province, 1).await, 1);
+    cluster.stop().await;
+}
