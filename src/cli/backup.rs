@@ -14,8 +14,8 @@ use std::process::ExitCode;
 use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine::now_ms;
 use dancu_store::backup::{
-    Archive, BackupError, Complaint, DrillResult, Expected, Place, PrivateKey, Progress, Range, Source,
-    TrailReport,
+    Archive, BackupError, Complaint, DrillResult, Expected, Overview, Place, PrivateKey, Progress, Range,
+    Source, TrailReport,
 };
 use dancu_store::storage::error::StorageError;
 use dancu_ui::Failure;
@@ -24,6 +24,7 @@ use dancu_ui::failure::file_failure;
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, bar_style, grouped, table, yes_or_no};
 use dancu_ui::time::{self, ago};
+use futures::future::try_join_all;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 
@@ -136,12 +137,20 @@ impl Opener {
         key.map_err(|error| Failure::Input(format!("{}: {error}", self.key.display())))
     }
 
-    /// Finds the archive that the key can decrypt.
-    ///
-    /// # Errors
-    /// If there is no such archive, or the key is invalid.
-    pub async fn source(&self, place: &Place) -> Result<Source, Failure> {
-        Source::find(place, self.key()?, self.cluster.as_deref()).await.map_err(failure)
+    /// Finds the archive that the key can decrypt. Of several, it selects that of the running cluster, unless `--cluster` is given.
+    async fn source(&self, place: &Place, connect: &Connect) -> Result<Source, Failure> {
+        let all = Source::all(place, self.key()?).await.map_err(failure)?;
+        let cluster = match &self.cluster {
+            None => connect.client()?.status(true).await?.cluster_id,
+            Some(cluster) => cluster.clone(),
+        };
+        if all.iter().all(|source| source.archive().cluster_id != cluster) {
+            let place = place.shown();
+            return Err(Failure::Input(format!(
+                "{place} holds no backup of cluster {cluster} that this key opens. `dancu backup status` shows each backup's key"
+            )));
+        }
+        Source::one(all, Some(&cluster)).map_err(failure)
     }
 }
 
@@ -150,7 +159,9 @@ pub fn failure(error: BackupError) -> Failure {
     match error {
         BackupError::Input(text) => Failure::Input(text),
         BackupError::Storage(StorageError::Keys { .. }) => Failure::Input(error.to_string()),
-        BackupError::Store { .. } => Failure::Unavailable(error.to_string()),
+        BackupError::Store { .. } => Failure::Unavailable(format!(
+            "{error}. The backup itself may be intact: restore access to the store, and run the command again"
+        )),
         error => Failure::Fault(error.to_string()),
     }
 }
@@ -165,7 +176,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Status { from } => status(&from.place()?, from.stale_after_ms(), output).await,
         Command::Drill { connect, from, opener, scratch } => {
             let place = from.place()?;
-            let source = opener.source(&place).await?;
+            let source = opener.source(&place, &connect).await?;
             // This is only a hint, so a problem with another archive must not prevent the drill.
             if let Ok(Some(key)) = source.archive().newer_key(&place).await {
                 dancu_ui::errln!("{}", localize(m::BackupNewerKey { key }));
@@ -204,41 +215,60 @@ struct ArchiveStatus {
     ranges: Vec<Range>,
     /// The time up to which everything was archived.
     newest_ms: Option<u64>,
-    /// The key of the archive that continues this one, if this one is no longer written.
-    continued_by: Option<String>,
+    /// The archive that continues this one, if this one is closed.
+    continued_by: Option<Overview>,
+    is_test_copy: bool,
     problems: Vec<String>,
     trail: TrailReport,
     drill: Option<DrillResult>,
 }
 
 impl ArchiveStatus {
-    async fn of(place: &Place, archive: Archive, stale_after_ms: u64) -> Result<Self, Failure> {
+    async fn read(
+        archive: Archive,
+        own: &Overview,
+        all: &[Overview],
+        stale_after_ms: u64,
+    ) -> Result<Self, Failure> {
         let (survey, drill) =
             (archive.survey().await.map_err(failure)?, archive.last_drill().await.map_err(failure)?);
         let newest_ms = survey.catalog.newest.map(|(_, at_ms)| at_ms);
         let trail = archive.trail().await.map_err(failure)?;
         let mut complaints = survey.complaints(now_ms(), stale_after_ms);
         let is_old = complaints.iter().any(|complaint| matches!(complaint, Complaint::Old(_)));
-        let continued_by = if is_old { archive.newer_key(place).await.map_err(failure)? } else { None };
+        let began_later =
+            |next: &Overview| next.predecessors.last().is_some_and(|fork| fork.at_ms > own.alive_ms);
+        let continued_by = own.successor(all).filter(|next| is_old || began_later(next)).cloned();
         if continued_by.is_some() {
             // A closed archive gets neither new entries nor a first base. Its damage still counts.
             complaints.retain(|complaint| !matches!(complaint, Complaint::Old(_) | Complaint::Nothing));
         }
         let mut problems: Vec<_> = complaints.iter().map(complaint_text).collect();
-        // If the whole backup is stale, one problem says so.
-        problems.extend(trail::complaints(&trail, newest_ms.unwrap_or(0).saturating_sub(stale_after_ms)));
-        Ok(Self { archive, ranges: survey.catalog.ranges(), newest_ms, continued_by, problems, trail, drill })
+        if let Some(base) = survey.catalog.bases.last() {
+            problems.extend(archive.probe(*base).await.err().map(|error| error.to_string()));
+        }
+        // The successor of a closed archive has the whole audit trail.
+        if continued_by.is_none() {
+            // If the whole backup is stale, one problem says so.
+            problems.extend(trail::complaints(&trail, newest_ms.unwrap_or(0).saturating_sub(stale_after_ms)));
+        }
+        let (ranges, is_test_copy) = (survey.catalog.ranges(), own.is_test_copy(all));
+        Ok(Self { archive, ranges, newest_ms, continued_by, is_test_copy, problems, trail, drill })
     }
 
+    /// A failed drill of a closed archive does not count, because it cannot be repeated.
     fn is_healthy(&self) -> bool {
-        self.problems.is_empty() && self.drill.as_ref().is_none_or(|drill| drill.passed)
+        self.problems.is_empty()
+            && (self.continued_by.is_some() || self.drill.as_ref().is_none_or(|drill| drill.passed))
     }
 }
 
 async fn status(place: &Place, stale_after_ms: u64, output: &Output) -> Result<ExitCode, Failure> {
+    let archives = Archive::all(place).await.map_err(failure)?;
+    let overviews = try_join_all(archives.iter().map(Overview::read)).await.map_err(failure)?;
     let mut all = Vec::new();
-    for archive in Archive::all(place).await.map_err(failure)? {
-        all.push(ArchiveStatus::of(place, archive, stale_after_ms).await?);
+    for (archive, own) in archives.into_iter().zip(&overviews) {
+        all.push(ArchiveStatus::read(archive, own, &overviews, stale_after_ms).await?);
     }
     if all.is_empty() {
         return Err(Failure::Negative(format!("{} holds no backup", place.shown())));
@@ -260,7 +290,9 @@ fn status_json(status: &ArchiveStatus) -> Value {
         "key_id": status.archive.key_id,
         "restorable": ranges.collect::<Vec<_>>(),
         "newest_at": status.newest_ms.map(time::utc),
-        "continued_by_key_id": status.continued_by,
+        "continued_by_key_id": status.continued_by.as_ref().map(|next| &next.key_id),
+        "continued_by_cluster_id": status.continued_by.as_ref().map(|next| &next.cluster_id),
+        "test_copy": status.is_test_copy,
         "problems": status.problems,
         "audit_trail": trail::as_json(&status.trail),
         "last_drill": status.drill.as_ref().map(drill_json),
@@ -315,9 +347,14 @@ fn status_text(status: &ArchiveStatus) -> String {
         rows.push(row("restorable", format!("{from} .. {to}, revisions {first} .. {end}")));
     }
     rows.push(row("newest", status.newest_ms.map_or("unknown".to_owned(), |at_ms| ago(at_ms, now_ms()))));
-    if let Some(key) = &status.continued_by {
-        rows.push(row(tr(m::BACKUP_CLOSED), localize(m::BackupContinued { key })));
+    if let Some(Overview { cluster_id: cluster, key_id: key, .. }) = &status.continued_by {
+        let text = match *cluster == status.archive.cluster_id {
+            true => localize(m::BackupContinued { key }),
+            false => localize(m::BackupReplaced { cluster }),
+        };
+        rows.push(row(tr(m::BACKUP_CLOSED), text));
     }
+    rows.extend(status.is_test_copy.then(|| row("", localize(m::BACKUP_TEST_COPY))));
     rows.push(row(tr(m::BACKUP_TRAIL), trail::summary(&status.trail)));
     rows.extend(trail::backlog_lines(&status.trail).into_iter().map(|line| row(tr(m::BACKUP_BACKLOG), line)));
     rows.extend(status.problems.iter().map(|problem| row("PROBLEM", problem.clone())));

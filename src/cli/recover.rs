@@ -3,13 +3,13 @@
 
 mod nodes;
 mod plan;
+mod sources;
 
 use std::process::ExitCode;
 
-use dancu_node::raft::recovery::{self, JoinError, Recovered, Survivor};
+use dancu_node::raft::recovery::{self, JoinError, Recovered};
 use dancu_proto::cluster::{EndedCluster, LostChange, Member, ReadRecoveryResponse};
-use dancu_runtime::config::{NodeConfig, Role};
-use dancu_runtime::machine;
+use dancu_runtime::config::Role;
 use dancu_store::storage::data_dir::Identity;
 use dancu_store::storage::error::StorageError;
 use dancu_ui::cluster::diagnosis::former_cluster;
@@ -29,11 +29,17 @@ pub enum Command {
     ///
     /// Changes nothing. With --json the result can be copied to another machine, where `look` and `plan` read it.
     Look(Nodes),
-    /// Choose the node to recover from, and print the commands to run on it and on the other nodes
+    /// Compare surviving nodes and backups, choose the newest, and print the commands to run
     ///
     /// Changes nothing. Exit code 1 if a majority of the voters is available: then nothing is lost, and they only need to be
     /// started.
-    Plan(Nodes),
+    Plan {
+        #[command(flatten)]
+        nodes: Nodes,
+        /// Location of a backup to compare: a directory, or s3://BUCKET/PREFIX. It needs no key, and can be repeated
+        #[arg(long, value_name = "LOCATION")]
+        backup: Vec<String>,
+    },
     /// Make a stopped node the first and only voter of a new cluster, with all its data
     ///
     /// The old cluster cannot run alongside it: its nodes are rejected. The command can be rerun after an interruption.
@@ -79,18 +85,11 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
                 [node] => output.result(|| json!(node), || nodes::one(node)),
                 all => output.result(
                     || json!({ "nodes": all }),
-                    || nodes::several("cluster", all.iter().map(|node| (node, node.cluster_id.clone()))),
+                    || nodes::several("cluster", all.iter().map(|it| (&it.node, it.node.cluster_id.clone()))),
                 ),
             }
         }
-        Command::Plan(nodes) => {
-            let found = nodes.read().await?;
-            let planned = recovery::plan(&found).map_err(|refused| match refused {
-                recovery::NoPlan::MajorityIsHere { .. } => Failure::Negative(refused.to_string()),
-                refused => Failure::Input(refused.to_string()),
-            })?;
-            output.result(|| plan::value(&planned), || plan::text(&planned))
-        }
+        Command::Plan { nodes, backup } => plan::run(&nodes, &backup, output).await,
         Command::Apply { folder, yes } => apply(&folder, yes, output).await,
         Command::Join { folder, peer } => join(&folder, &peer, output).await,
         Command::Confirm { connect, yes } => confirm(&connect, yes, output).await,
@@ -104,15 +103,9 @@ fn refused(error: &StorageError) -> Failure {
     }
 }
 
-/// Reads the state of a stopped node.
-async fn read_state(config: NodeConfig) -> Result<Survivor, Failure> {
-    let read = machine::blocking(move || recovery::look(&config)).await;
-    read.map_err(Failure::fault)?.map_err(|error| refused(&error))
-}
-
 async fn apply(folder: &Folder, yes: bool, output: &Output) -> Result<ExitCode, Failure> {
     let config = folder.settings()?;
-    let found = read_state(config.clone()).await?;
+    let (found, report) = nodes::examine(config.clone()).await?;
     let name = found.identity.name.clone();
     let member = match &folder.config {
         Some(_) if config.role != Role::Central => {
@@ -126,9 +119,10 @@ async fn apply(folder: &Folder, yes: bool, output: &Output) -> Result<ExitCode, 
         })?,
     };
     if !yes {
-        dancu_ui::errln!("{}\n", nodes::one(&found.found()));
+        dancu_ui::errln!("{}\n", nodes::one(&report));
         dancu_ui::errln!(
-            "The nodes of the old cluster are refused from then on, and writes that only they had are gone."
+            "The nodes of the old cluster are refused from then on, and writes that only they or the backup had are gone. \
+             `dancu recover plan --backup LOCATION` shows whether the backup is newer."
         );
         confirm_by_typing(&name, "this ends the old cluster for good")?;
     }

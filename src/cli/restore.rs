@@ -1,18 +1,17 @@
 //! `dancu restore`: creates the first node of a new cluster from a backup. It restores either the latest state or the state at a
 //! chosen point in time.
 
-use std::cmp::Reverse;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use dancu_node::raft::restoration;
-use dancu_store::backup::{Place, Point, Source, Target, Withdrawn};
+use dancu_store::backup::{BackupError, Overview, Place, Source, Target, Withdrawn};
 use dancu_ui::language::tr;
 use dancu_ui::output::{Output, grouped, shell_word, table};
 use dancu_ui::{Failure, time};
 use serde_json::json;
 
-use super::backup::{Opener, restore_bar, show_progress, trail};
+use super::backup::{Opener, failure, restore_bar, show_progress, trail};
 use super::load::first_node;
 use super::recover::identifiers_text;
 use crate::{dates, m};
@@ -55,7 +54,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let restored =
         restoration::restore(&config, &source, target, |progress| show_progress(&bar, progress)).await;
     bar.finish_and_clear();
-    let (restored, noted) = restored.map_err(crate::backup::failure)?;
+    let (restored, noted) = restored.map_err(failure)?;
     let (identity, revision, persons) = (&restored.identity, restored.revision, restored.persons);
     output.result(
         || {
@@ -67,6 +66,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
                 "persons": persons,
                 "withdrawn": noted.withdrawn,
                 "damaged_objects": noted.damaged,
+                "unreadable_objects": source.unreadable(),
                 "audit_trail": trail::as_json(&noted.audit_trail),
                 "clock_distrusted": restored.clock_distrusted,
             })
@@ -79,7 +79,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
                 identity.cluster_id,
                 grouped(revision),
                 grouped(persons),
-                damaged_text(&noted.damaged),
+                covered_text("DAMAGED IN THE BACKUP", &noted.damaged) + &covered_text("NOT DELIVERED BY THE STORE", &source.unreadable()),
                 withdrawn_text(&noted.withdrawn),
                 trail::restored_text(&noted.audit_trail),
                 identifiers_text(&restored)
@@ -94,84 +94,73 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
 /// If the location holds backups of several clusters, and either no cluster is specified or only a different one covers the
 /// target. The error lists the clusters and suggests a command.
 async fn select_source(from: &str, opener: &Opener, target: Target) -> Result<Source, Failure> {
-    let (all, named) = (
-        Source::all(&Place::open(from).map_err(crate::backup::failure)?, opener.key()?)
-            .await
-            .map_err(crate::backup::failure)?,
-        opener.cluster.as_deref(),
-    );
-    let mut found = Vec::new();
-    for source in all.iter().filter(|_| all.len() > 1) {
-        found.push(Candidate::of(source, target).await?);
+    let (place, named) = (Place::open(from).map_err(failure)?, opener.cluster.as_deref());
+    let sources = Source::all(&place, opener.key()?).await.map_err(failure)?;
+    let (mut all, mut with_target) = (Vec::new(), Vec::new());
+    for source in sources.iter().filter(|_| sources.len() > 1) {
+        let mut overview = Overview::read(source.archive()).await.map_err(failure)?;
+        if let Some(lineage) = source.lineage().await.map_err(failure)? {
+            overview.set_lineage(&lineage);
+        }
+        // A failure of the store is no reason to propose an older cluster.
+        if matches!(source.plan(target).await, Ok(_) | Err(BackupError::Store { .. })) {
+            with_target.push(overview.cluster_id.clone());
+        }
+        all.push(overview);
     }
-    let has_target = |cluster_id| found.iter().any(|it| it.cluster_id == cluster_id && it.has_target);
     let is_clear = match named {
-        None => all.len() == 1,
-        Some(named) => has_target(named) || !found.iter().any(|it| it.has_target),
+        None => sources.len() == 1,
+        Some(named) => with_target.is_empty() || with_target.iter().any(|cluster_id| cluster_id == named),
     };
     if is_clear {
-        return Source::one(all, named).map_err(crate::backup::failure);
+        return Source::one(sources, named).map_err(failure);
     }
     let words: Vec<String> = std::env::args().skip(1).collect();
-    Err(Failure::Input(ambiguous_source_text(from, &mut found, &words)))
+    Err(Failure::Input(ambiguous_source_text(from, &all, &with_target, &words)))
 }
 
-/// A cluster whose backup could be restored.
-struct Candidate {
-    cluster_id: String,
-    /// The cluster from which this one was restored or recovered.
-    before: Option<String>,
-    end: Option<Point>,
-    has_target: bool,
-}
-
-impl Candidate {
-    async fn of(source: &Source, target: Target) -> Result<Self, Failure> {
-        let forks = source.lineage().await.map_err(crate::backup::failure)?.unwrap_or_default().forks;
-        Ok(Self {
-            cluster_id: source.archive().cluster_id.clone(),
-            before: forks.last().map(|fork| fork.cluster_id.clone()),
-            end: source.end().await.map_err(crate::backup::failure)?,
-            has_target: source.plan(target).await.is_ok(),
-        })
-    }
-}
-
-/// Formats the error for an ambiguous restore. Lists the clusters, first those that cover the target and then by recency, and
-/// suggests the command line `words` with the first of them as `--cluster`.
-fn ambiguous_source_text(from: &str, found: &mut [Candidate], words: &[String]) -> String {
-    found.sort_by_key(|it| Reverse((it.has_target, it.end.map(|end| end.at_ms))));
-    let row = |it: &Candidate| {
-        let (until, revision) = it.end.map_or(("nothing".to_owned(), String::new()), |end| {
+/// Formats the error for an ambiguous restore. Lists the clusters, and suggests the command line `words` with the current one of
+/// those `with_target` as `--cluster`.
+fn ambiguous_source_text(from: &str, all: &[Overview], with_target: &[String], words: &[String]) -> String {
+    let row = |it: &Overview| {
+        let (last_write, revision) = it.end.map_or(("nothing".to_owned(), String::new()), |end| {
             (time::local(end.at_ms), grouped(end.revision))
         });
-        vec![it.cluster_id.clone(), until, revision, it.before.clone().unwrap_or_default()]
+        let before = it
+            .predecessors
+            .last()
+            .map(|fork| format!("{} at revision {}", fork.cluster_id, grouped(fork.revision)));
+        let remark = it.is_test_copy(all).then(|| tr(m::BACKUP_TEST_COPY).to_owned());
+        vec![
+            it.cluster_id.clone(),
+            last_write,
+            revision,
+            before.unwrap_or_default(),
+            remark.unwrap_or_default(),
+        ]
     };
-    let rows = table(
-        &["cluster", "until (UTC+7)", tr(m::COLUMN_REVISION), "went on from"],
-        found.iter().map(row).collect(),
-    );
+    let header = ["cluster", "last write (UTC+7)", tr(m::COLUMN_REVISION), "continues from", ""];
+    let rows = table(&header, all.iter().map(row).collect());
     // Drop any existing `--cluster` option: that cluster does not cover the target.
     let named = words.iter().position(|word| word == "--cluster");
     let is_kept = |at: usize| named.is_none_or(|named| at != named && at != named + 1);
     let kept = words.iter().enumerate().filter(|(at, word)| is_kept(*at) && !word.starts_with("--cluster="));
     let command: Vec<String> = kept.map(|(_, word)| shell_word(word)).collect();
     format!(
-        "{from} holds backups of several clusters. Nothing was changed.\n{rows}\nThis restores the newest of them that has what you ask \
-         for:\n\n  dancu {} --cluster {}",
+        "{from} holds backups of several clusters. Nothing was changed.\n{rows}\n`dancu recover plan --backup` shows what each choice \
+         discards. This restores the newest of them that has what you ask for:\n\n  dancu {} --cluster {}",
         command.join(" "),
-        found.first().map_or("ID", |it| &it.cluster_id)
+        Overview::current(all, |it| with_target.contains(&it.cluster_id)).map_or("ID", |it| &it.cluster_id)
     )
 }
 
-/// Lists the corrupt backup objects that the restore was able to work around.
-fn damaged_text(damaged: &[String]) -> String {
-    match damaged {
+/// Lists backup objects that the restore was able to work around.
+fn covered_text(what: &str, objects: &[String]) -> String {
+    match objects {
         [] => String::new(),
-        damaged => format!(
-            "DAMAGED IN THE BACKUP, without a loss, because other objects cover it: {}\n",
-            damaged.join(", ")
-        ),
+        objects => {
+            format!("{what}, without a loss, because other objects cover it: {}\n", objects.join(", "))
+        }
     }
 }
 
@@ -262,20 +251,19 @@ mod tests {
 
     #[test]
     fn newest_cluster_with_the_target_is_proposed_with_the_whole_command() {
-        let found = |cluster_id: &str, at_ms, has_target| Candidate {
+        let all = [("first", 5), ("second", 7), ("third", 9)].map(|(cluster_id, alive_ms)| Overview {
             cluster_id: cluster_id.to_owned(),
-            before: None,
-            end: Some(Point { at_ms, ..Point::default() }),
-            has_target,
-        };
-        let mut all = [found("first", 5, true), found("second", 7, true), found("third", 9, false)];
+            end: Some(dancu_store::backup::Point::default()),
+            alive_ms,
+            ..Overview::default()
+        });
         for words in [
             "restore /mnt --at 2026",
             "restore --cluster third /mnt --at 2026",
             "restore /mnt --cluster=third --at 2026",
         ] {
             let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
-            let text = ambiguous_source_text("/mnt", &mut all, &words);
+            let text = ambiguous_source_text("/mnt", &all, &["first", "second"].map(str::to_owned), &words);
             assert!(text.ends_with("\n  dancu restore /mnt --at 2026 --cluster second"), "{text}");
             assert!(["first", "second", "third"].iter().all(|name| text.contains(name)), "{text}");
         }

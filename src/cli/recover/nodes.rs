@@ -4,16 +4,41 @@
 
 use std::path::{Path, PathBuf};
 
-use dancu_node::raft::recovery::{Found, Place};
+use dancu_node::raft::recovery::{self, Found, Place, Survivor};
 use dancu_runtime::config::{NodeConfig, Role};
+use dancu_runtime::machine;
 use dancu_store::storage::data_dir::Identity;
-use dancu_ui::Failure;
+use dancu_store::storage::state::Outlook;
 use dancu_ui::failure::read_text;
 use dancu_ui::language::localize;
 use dancu_ui::output::{grouped, table};
-use serde::Deserialize;
+use dancu_ui::{Failure, time};
+use serde::{Deserialize, Serialize};
 
-use super::read_state;
+use super::refused;
+
+/// What `look` reports about a node.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Report {
+    #[serde(flatten)]
+    pub node: Found,
+    /// The state at the end of the log. Absent for a damaged node, and in reports of release 0.4.0 and earlier.
+    pub log_end: Option<Outlook>,
+}
+
+/// Reads the state of a stopped node.
+///
+/// # Errors
+/// If its data directory is in use or unusable.
+pub async fn examine(config: NodeConfig) -> Result<(Survivor, Report), Failure> {
+    let read = machine::blocking(move || {
+        let survivor = recovery::look(&config)?;
+        let log_end = survivor.damage.is_none().then(|| recovery::outlook(&config, &survivor)).transpose()?;
+        let report = Report { node: survivor.found(), log_end };
+        Ok((survivor, report))
+    });
+    read.await.map_err(Failure::fault)?.map_err(|error| refused(&error))
+}
 
 /// Options that name the nodes.
 #[derive(clap::Args)]
@@ -65,19 +90,23 @@ impl Folder {
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum LookOutput {
-    Several { nodes: Vec<Found> },
-    One(Box<Found>),
+    Several { nodes: Vec<Report> },
+    One(Box<Report>),
 }
 
 impl Nodes {
+    pub fn is_empty(&self) -> bool {
+        self.places.is_empty() && self.folder.config.is_none() && self.folder.data_dir.is_none()
+    }
+
     /// Reads the state of all nodes. Changes nothing.
     ///
     /// # Errors
     /// The error of the first node that cannot be read.
-    pub async fn read(&self) -> Result<Vec<Found>, Failure> {
+    pub async fn read(&self) -> Result<Vec<Report>, Failure> {
         let mut found = Vec::new();
         if self.places.is_empty() || self.folder.config.is_some() || self.folder.data_dir.is_some() {
-            found.push(read_state(self.folder.settings()?).await?.found());
+            found.push(examine(self.folder.settings()?).await?.1);
         }
         for place in &self.places {
             found.extend(read_path(place).await?);
@@ -86,14 +115,14 @@ impl Nodes {
     }
 }
 
-async fn read_path(place: &Path) -> Result<Vec<Found>, Failure> {
+async fn read_path(place: &Path) -> Result<Vec<Report>, Failure> {
     let (path, none) = (Some(place.to_owned()), None);
     if place.is_dir() {
-        return Ok(vec![read_state(Folder { data_dir: path, config: none }.settings()?).await?.found()]);
+        return Ok(vec![examine(Folder { data_dir: path, config: none }.settings()?).await?.1]);
     }
     let text = read_text(place)?;
     if !text.trim_start().starts_with('{') {
-        return Ok(vec![read_state(Folder { data_dir: none, config: path }.settings()?).await?.found()]);
+        return Ok(vec![examine(Folder { data_dir: none, config: path }.settings()?).await?.1]);
     }
     match serde_json::from_str(&text) {
         Ok(LookOutput::Several { nodes }) => Ok(nodes),
@@ -111,7 +140,7 @@ pub fn place(place: Option<Place>) -> String {
 }
 
 /// Formats the state of one node in detail.
-pub fn one(node: &Found) -> String {
+pub fn one(Report { node, log_end }: &Report) -> String {
     let uncertain = match node.uncertain_entries {
         0 => "all were committed".to_owned(),
         count => format!("{} after it may have been acknowledged or not", grouped(count)),
@@ -128,6 +157,16 @@ pub fn one(node: &Found) -> String {
             format!("revision {revision} with {persons} people, at entry {}{later}", place(node.applied)),
         ),
     ];
+    if let Some(end) = log_end {
+        rows.push(row(
+            "last write",
+            format!("{} (UTC+7), revision {}", time::local(end.last_write_ms), grouped(end.revision)),
+        ));
+        rows.extend(
+            end.awaits_confirmation
+                .then(|| row("UNCONFIRMED", "its cluster has never served agencies".to_owned())),
+        );
+    }
     rows.extend(node.damage.iter().map(|damage| row("DAMAGED", damage.clone())));
     for fork in &node.lineage {
         let revision = fork

@@ -1,11 +1,19 @@
-//! Formats the plan for recovering from a permanent loss of quorum. The plan lists the node that starts the new cluster, the
-//! nodes that join it, and the commands to run, in order.
+//! `dancu recover plan`: chooses between the surviving nodes and the backups, and lists the commands to run, in order.
 
-use dancu_node::raft::recovery::{Fate, Found, Plan};
-use dancu_ui::output::grouped;
+use std::process::ExitCode;
+
+use dancu_node::raft::recovery::{self, Fate, Found, NoPlan, Plan};
+use dancu_store::backup::{Overview, Place};
+use dancu_ui::Failure;
+use dancu_ui::json::joined;
+use dancu_ui::output::{Output, grouped, shell_word};
 use serde_json::{Value, json};
 
-use super::nodes::several;
+use super::nodes::{Nodes, Report, several};
+use super::sources::{self, Source, UNCONFIRMED};
+use crate::backup::failure;
+
+const NO_BACKUP: &str = "NO BACKUP WAS EXAMINED. It may have later writes than these nodes: if there is one, run this again with --backup LOCATION.\n\n";
 
 /// The path of a node's configuration in the packages.
 const CONFIG: &str = "/etc/dancu/node.toml";
@@ -18,6 +26,142 @@ struct Step {
     on: String,
     command: String,
     why: &'static str,
+}
+
+/// Prints the plan.
+///
+/// # Errors
+/// If a source cannot be read or none is usable, and if no recovery is needed.
+pub async fn run(nodes: &Nodes, locations: &[String], output: &Output) -> Result<ExitCode, Failure> {
+    let reports = if nodes.is_empty() && !locations.is_empty() { Vec::new() } else { nodes.read().await? };
+    let mut all: Vec<Source> = reports.iter().map(Source::node).collect();
+    let backup = add_backups(&mut all, locations).await?;
+    let found = candidates(&reports, &mut all);
+    let print = |chosen: &Source, value: Value, text: String| {
+        let sources: Vec<_> = all.iter().map(|it| it.json(&all)).collect();
+        let choice =
+            json!({ "recommended": chosen.json(&all), "sources": sources, "backups_examined": locations });
+        let (table, warning) = (sources::text(&all), if locations.is_empty() { NO_BACKUP } else { "" });
+        output.result(
+            || joined(value, choice),
+            || format!("{table}\n\n{warning}Recommended: {}.\n\n{text}", chosen.label()),
+        )
+    };
+    let restore = |(backup, key_id): &(Source, String)| {
+        let steps = restore_steps(backup, &found);
+        let text = format!(
+            "Writes and audit records after its last upload are gone. Restore it with the private key for {key_id}, on a central \
+             machine with an empty data directory.{}",
+            steps_text(&steps)
+        );
+        print(backup, json!({ "steps": steps_json(&steps) }), text)
+    };
+    match (recovery::plan(&found), &backup) {
+        (Ok(plan), _) => {
+            let report = reports.iter().position(|it| it.node == *plan.survivor);
+            let survivor = &all[report.expect("the survivor is one of the reported nodes")];
+            match backup.as_ref().filter(|(backup, _)| backup.is_better_than(survivor, &all)) {
+                Some(backup) => restore(backup),
+                None => print(survivor, value(&plan), text(&plan)),
+            }
+        }
+        (Err(NoPlan::Nothing | NoPlan::Damaged { .. }), Some(backup)) => restore(backup),
+        // These voters belong to a cluster that was replaced, or are old copies.
+        (Err(NoPlan::MajorityIsHere { .. }), Some(backup))
+            if all[..reports.len()]
+                .iter()
+                .all(|node| node.excluded.is_some() || backup.0.is_newer_than(node)) =>
+        {
+            restore(backup)
+        }
+        (Err(refused @ NoPlan::MajorityIsHere { .. }), _) => Err(Failure::Negative(refused.to_string())),
+        (Err(NoPlan::Nothing), None) => Err(Failure::Negative(format!(
+            "no source can be recommended. Examine other nodes and backups, or start an unconfirmed node to finish its restore or \
+             recovery. Nothing was changed\n{}",
+            sources::text(&all)
+        ))),
+        (Err(refused), _) => Err(Failure::input(refused)),
+    }
+}
+
+/// Adds the archives of the nodes' registry to the sources. Returns the current one, and the id of its key.
+async fn add_backups(
+    sources: &mut Vec<Source>,
+    locations: &[String],
+) -> Result<Option<(Source, String)>, Failure> {
+    let (mut archives, mut names) = (Vec::new(), Vec::new());
+    for location in locations {
+        let mut found = Overview::all(&Place::open(location).map_err(failure)?).await.map_err(failure)?;
+        let is_of =
+            |it: &Overview, node: &Source| it.registry() == node.registry || it.cluster_id == node.cluster_id;
+        found.retain(|it| sources.is_empty() || sources.iter().any(|node| is_of(it, node)));
+        if found.is_empty() {
+            return Err(Failure::Input(format!(
+                "{location} holds no backup of this registry. Is its disk mounted?"
+            )));
+        }
+        archives.extend(found);
+        names.resize(archives.len(), location);
+    }
+    let (current, mut chosen) = (Overview::current(&archives, |_| true), None);
+    for (archive, location) in archives.iter().zip(names) {
+        let source = Source::backup(location, archive, &archives);
+        if current.is_some_and(|current| std::ptr::eq(current, archive)) {
+            chosen = Some((source.clone(), archive.key_id.clone()));
+        }
+        sources.push(source);
+    }
+    Ok(chosen)
+}
+
+/// The nodes to plan with. An unconfirmed one counts only if it continues an interrupted recovery: it was a member of the other
+/// nodes' cluster, they have no quorum, and it lacks nothing that another source has. `sources` begin with the nodes.
+fn candidates(reports: &[Report], sources: &mut [Source]) -> Vec<Found> {
+    let included = |sources: &[Source]| -> Vec<Found> {
+        let included = reports.iter().zip(sources).filter(|(_, it)| it.excluded != Some(UNCONFIRMED));
+        included.map(|(report, _)| report.node.clone()).collect()
+    };
+    let confirmed = included(sources);
+    let Ok(Plan { survivor, .. }) = recovery::plan(&confirmed) else { return confirmed };
+    for (at, Report { node, .. }) in reports.iter().enumerate() {
+        let was_member =
+            survivor.members.iter().any(|it| (it.node_id, &it.name) == (node.node_id, &node.name));
+        let fork = node.lineage.last().and_then(|fork| fork.last);
+        let has_all = fork.map(|it| it.index) >= survivor.committed.map(|it| it.index)
+            && sources[at].discarded_changes(sources) == 0;
+        if sources[at].excluded == Some(UNCONFIRMED) && was_member && has_all {
+            sources[at].excluded = None;
+        }
+    }
+    included(sources)
+}
+
+fn restore_steps(backup: &Source, survivors: &[Found]) -> Vec<Step> {
+    let step = |on: &str, command: &str, why| Step { on: on.to_owned(), command: command.to_owned(), why };
+    let (from, cluster_id) = (shell_word(&backup.name), shell_word(&backup.cluster_id));
+    let mut steps = vec![
+        step(
+            "new node",
+            &format!("dancu restore {from} --key backup.key --config {CONFIG} --cluster {cluster_id}"),
+            "",
+        ),
+        step("new node", "systemctl start dancu@node", ""),
+    ];
+    for node in survivors {
+        steps.extend([
+            step(
+                &node.name,
+                "mv DATA_FOLDER DATA_FOLDER.old",
+                "keep it: it may hold audit records that the backup lacks",
+            ),
+            step(&node.name, "systemctl start dancu@node", ""),
+            step("operator", &format!("dancu cluster add -e NEW_NODE:7001 {}", addresses(node).0), ""),
+        ]);
+        let promote = format!("dancu cluster promote -e NEW_NODE:7001 {}", node.name);
+        steps.extend(is_central(node).then(|| step("operator", &promote, "once it has caught up")));
+    }
+    steps.push(step("operator", "dancu recover confirm -e NEW_NODE:7001", "lets agencies in"));
+    steps
 }
 
 /// Describes what happens to a replica.
@@ -98,7 +242,7 @@ fn steps(plan: &Plan<'_>) -> Vec<Step> {
     steps
 }
 
-pub fn text(plan: &Plan<'_>) -> String {
+fn text(plan: &Plan<'_>) -> String {
     let first = plan.survivor;
     let begins = if plan.has_begun { "began the new cluster: start it" } else { "begins the new cluster" };
     let others = plan.others.iter().map(|(node, fate)| (*node, describe_fate(node, *fate)));
@@ -124,8 +268,15 @@ pub fn text(plan: &Plan<'_>) -> String {
         });
         text.push_str(" Writes that only the lost nodes had are gone.");
     }
-    text.push_str("\n\nNothing was changed. In this order:\n");
-    let steps = steps(plan);
+    text + &steps_text(&steps(plan))
+}
+
+fn steps_json(steps: &[Step]) -> Value {
+    steps.iter().map(|step| json!({ "on": step.on, "command": step.command })).collect()
+}
+
+fn steps_text(steps: &[Step]) -> String {
+    let mut text = "\n\nNothing was changed. In this order:\n".to_owned();
     let width = steps.iter().map(|step| step.on.chars().count()).max().unwrap_or(0);
     for Step { on, command, why } in steps {
         let why = if why.is_empty() { String::new() } else { format!("   # {why}") };
@@ -136,7 +287,7 @@ pub fn text(plan: &Plan<'_>) -> String {
 }
 
 /// Formats the plan as JSON.
-pub fn value(plan: &Plan<'_>) -> Value {
+fn value(plan: &Plan<'_>) -> Value {
     let other = |(node, fate): &(&Found, Fate)| {
         let (lacks, drops) = match fate {
             Fate::Joins { lacks, drops } => (Some(lacks), Some(drops)),
@@ -151,12 +302,11 @@ pub fn value(plan: &Plan<'_>) -> Value {
             "damage": node.damage,
         })
     };
-    let steps = steps(plan).into_iter().map(|step| json!({ "on": step.on, "command": step.command }));
     json!({
         "survivor": plan.survivor,
         "has_begun": plan.has_begun,
         "others": plan.others.iter().map(other).collect::<Vec<_>>(),
         "not_looked_at": plan.unseen.iter().map(|member| &member.name).collect::<Vec<_>>(),
-        "steps": steps.collect::<Vec<_>>(),
+        "steps": steps_json(&steps(plan)),
     })
 }

@@ -27,6 +27,7 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine::{Moment, now_ms};
 use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
+use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::raft::replica::{Replica, upgrade_after};
@@ -72,6 +73,7 @@ pub struct Archiving {
     progress: Mutex<Progress>,
     /// The backup location, once it has been opened.
     place: OnceLock<Place>,
+    has_lineage: OnceCell<()>,
     /// The retention period of the audit trail in the backup, in milliseconds. 0 retains everything.
     keep_trail_ms: u64,
     trail_progress: Mutex<Progress>,
@@ -144,6 +146,7 @@ impl Archiving {
             needs: [first_in_log, first_in_log].map(AtomicU64::new),
             progress: Mutex::new(Progress::new(Moment::now())),
             place: OnceLock::new(),
+            has_lineage: OnceCell::new(),
             keep_trail_ms: longer_retention(backup.keep_days, config.audit.retention_days) * DAY_MS,
             trail_progress: Mutex::new(Progress::new(Moment::now())),
         }))
@@ -210,6 +213,13 @@ impl Archiving {
                  backup disk mounted?"
             );
         }
+    }
+
+    /// Writes the lineage, once after each start. This is not a part of opening the archive, which must work on a full disk.
+    async fn put_lineage(&self, replica: &Replica) -> Result<(), BackupError> {
+        let Some(place) = self.place.get() else { return Ok(()) };
+        let archive = Archive::of(place, &self.owner.cluster_id, &self.owner.key);
+        self.has_lineage.get_or_try_init(|| archive.put_lineage(&replica.calls.me().lineage)).await.copied()
     }
 
     /// Opens the archive. The location is recorded in the data directory before anything is written to it.
@@ -339,6 +349,7 @@ async fn step(
     archiving.needs[0].store(needs.0, Ordering::Release);
     archiving.needs[1].store(needs.1, Ordering::Release);
     archived?;
+    archiving.put_lineage(replica).await?;
     if keeper.newest_ms() > 0 {
         metrics.backup_newest_seconds.set(keeper.newest_ms() / 1000);
     }

@@ -44,6 +44,7 @@ use dancu_store::storage::data_dir::{DataDir, Identity};
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::log::{LogEntry, LogView};
 use dancu_store::storage::sealing::{Keyring, Masters};
+use dancu_store::storage::state::Outlook;
 use dancu_store::storage::{lineage, state};
 
 /// Bytes of entries read at once.
@@ -185,6 +186,19 @@ pub fn look(config: &NodeConfig) -> Result<Survivor, StorageError> {
     Ok(Survivor { damage: damage::first_in(keyring.files(), &tables)?, ..survivor })
 }
 
+/// Reads how far the whole log of a stopped node reaches, without changing anything. Blocks.
+///
+/// # Errors
+/// As [`look`].
+#[doc(hidden)]
+pub fn outlook(config: &NodeConfig, node: &Survivor) -> Result<Outlook, StorageError> {
+    let (_dir, data, keyring) = (locked(config)?, &config.data_dir, keyring_to_read(config)?);
+    let mut outlook = Outlook::read(data, &keyring, &node.applied, !node.lineage.forks.is_empty())?;
+    let (log, from) = (LogView::open(data, keyring)?, node.applied.log_id.map_or(0, |id| id.index + 1));
+    visit_entries(from, |from| log.read_from(from, CHUNK_BYTES), |entry| outlook.include(entry))?;
+    Ok(outlook)
+}
+
 /// The keys of a stopped node, for reading only.
 pub(super) fn keyring_to_read(config: &NodeConfig) -> Result<Arc<Keyring>, StorageError> {
     Keyring::open_to_read(&config.data_dir, Masters::of(&config.encryption)?)
@@ -218,18 +232,28 @@ fn decoded(entry: &LogEntry) -> Result<Entry, StorageError> {
 
 /// The last membership in the entries from the index `from` onward.
 fn last_membership(
-    mut from: u64,
+    from: u64,
     read: impl Fn(u64) -> Result<Vec<LogEntry>, StorageError>,
 ) -> Result<Option<Membership>, StorageError> {
     let mut last = None;
+    visit_entries(from, read, |entry| {
+        if let Some(Payload::Membership(membership)) = entry.payload {
+            last = Some(membership);
+        }
+        Ok(())
+    })?;
+    Ok(last)
+}
+
+fn visit_entries(
+    mut from: u64,
+    read: impl Fn(u64) -> Result<Vec<LogEntry>, StorageError>,
+    mut visit: impl FnMut(Entry) -> Result<(), StorageError>,
+) -> Result<(), StorageError> {
     loop {
         let entries = read(from)?;
-        let Some(end) = entries.last() else { return Ok(last) };
+        let Some(end) = entries.last() else { return Ok(()) };
         from = end.id.index + 1;
-        for entry in &entries {
-            if let Some(Payload::Membership(membership)) = decoded(entry)?.payload {
-                last = Some(membership);
-            }
-        }
+        entries.iter().try_for_each(|entry| visit(decoded(entry)?))?;
     }
 }

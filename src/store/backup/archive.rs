@@ -246,6 +246,22 @@ impl Archive {
         Ok(parse_file_list(&list).is_some_and(|files| files.iter().all(is_there)))
     }
 
+    /// Checks that the store delivers the objects of a base backup. It still lists those that it has moved to cold storage.
+    ///
+    /// # Errors
+    /// `Store`.
+    #[doc(hidden)]
+    pub async fn probe(&self, base: Base) -> Result<(), BackupError> {
+        let list = self.place.get(&format!("refs/{base}")).await?.unwrap_or_default();
+        let files = parse_file_list(&list).into_iter().flatten().map(|(object, _)| format!("files/{object}"));
+        let names: BTreeSet<String> = files.chain([format!("base/{base}")]).collect();
+        stream::iter(names)
+            .map(|name| self.place.probe(name))
+            .buffered(CONCURRENT_LIST_READS)
+            .try_collect()
+            .await
+    }
+
     /// Reads how far the log has been archived.
     ///
     /// # Errors

@@ -157,6 +157,12 @@ fn trail_faults(trail: &TrailReport) -> String {
 /// because the next damaged object may have no substitute.
 fn faults(source: &Source, expected: &Expected, found: &Digest) -> String {
     let (differs, left_out) = (difference(expected, found), source.left_out());
+    if differs.is_empty() && left_out.is_empty() && !source.unreadable().is_empty() {
+        return format!(
+            "the store did not deliver these objects, so they were not checked: {}",
+            source.unreadable().join(", ")
+        );
+    }
     if !differs.is_empty() || left_out.is_empty() {
         return differs;
     }

@@ -13,6 +13,7 @@
 //! log/<first>-<last>-<revision>-<time>   a log segment: consecutive entries, and the hash of the database after them
 //! truncated/<segment>.<size>             marks a log segment that has become shorter than <size>; empty
 //! newest                                 how far the log has been archived, and when; plaintext
+//! lineage                                the predecessors of a confirmed cluster; plaintext
 //! drills/<time>                          the signed result of a test restore (a drill); plaintext
 //! audit/.., audit-newest                 the audit trail; see the `trail` module
 //! ```
@@ -34,6 +35,7 @@
 //! | `catalog` | derives restorable ranges, gaps, restore plans and outdated objects from object names |
 //! | `archive` | writes and lists base backups and log segments |
 //! | `source` | reads an archive for a restore, skips damaged objects, and finds related archives |
+//! | `overview` | decides which archive of a registry is current |
 //! | `pruning` | deletes outdated and unreferenced objects |
 //! | `archiver` | the task that a node runs every few seconds |
 //! | `truncation` | detects log segments that have become shorter |
@@ -63,6 +65,7 @@ mod envelope;
 mod error;
 mod keys;
 mod new_file;
+mod overview;
 mod place;
 mod pruning;
 mod restore;
@@ -86,6 +89,8 @@ pub use condition::Complaint;
 pub use drill::{DrillResult, Expected, drill};
 pub use error::BackupError;
 pub use keys::{PrivateKey, PublicKey};
+#[doc(hidden)]
+pub use overview::Overview;
 pub use place::Place;
 pub use restore::{Progress, Restored, restore};
 pub use shared_disk::SharedDisk;

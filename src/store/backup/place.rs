@@ -227,6 +227,14 @@ impl Place {
         }
     }
 
+    /// Checks that the store delivers the first byte of an object, if it exists.
+    pub(super) async fn probe(&self, name: String) -> Result<(), BackupError> {
+        match self.store.get_range(&Path::from(name.as_str()), 0..1).await {
+            Ok(_) | Err(Error::NotFound { .. }) => Ok(()),
+            Err(error) => Err(self.failed("read", &name)(error)),
+        }
+    }
+
     /// Streams an object of any size, in order. The first range is fetched before this returns and reveals the object's size, so
     /// a small object takes one request.
     ///

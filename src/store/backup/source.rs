@@ -5,6 +5,8 @@
 //! often succeeds, because one object can substitute for another. If a base backup is damaged, replaying the log on an older base
 //! backup yields the same database. If a log segment is damaged, another node may have archived the same entries.
 //!
+//! An object that the store fails to deliver is not damaged. If nothing covers it, the restore fails with the error of the store.
+//!
 //! This module also finds related archives in the same backup location. A restore or a recovery from quorum loss creates a new
 //! cluster. The new cluster writes its own archive, which continues the archive of the old cluster.
 
@@ -24,6 +26,7 @@ use super::catalog::{Base, Catalog, Plan, Point, Segment, Target};
 use super::envelope::Opener;
 use super::error::BackupError;
 use super::keys::PrivateKey;
+use super::overview::Overview;
 use super::place::Place;
 
 /// The number of segments downloaded concurrently. At 20 ms per request, a week of segments arrives in less than a minute.
@@ -48,6 +51,8 @@ pub struct Source {
 struct Unusable {
     name: String,
     why: String,
+    /// False if the store failed to deliver it.
+    is_damaged: bool,
 }
 
 impl Source {
@@ -115,9 +120,27 @@ impl Source {
         &self.key
     }
 
-    /// The excluded objects, each with the reason.
+    /// The damaged or missing objects that were excluded, each with the reason.
     pub fn left_out(&self) -> Vec<String> {
-        self.unusable.lock().iter().map(|Unusable { name, why }| format!("{name} ({why})")).collect()
+        self.excluded(true)
+    }
+
+    /// Like [`Source::left_out`], for the objects that the store failed to deliver.
+    pub fn unreadable(&self) -> Vec<String> {
+        self.excluded(false)
+    }
+
+    fn excluded(&self, is_damaged: bool) -> Vec<String> {
+        let all = self.unusable.lock();
+        all.iter()
+            .filter(|it| it.is_damaged == is_damaged)
+            .map(|it| format!("{} ({})", it.name, it.why))
+            .collect()
+    }
+
+    fn read_error(&self, object: String, why: String) -> BackupError {
+        let source = Box::new(object_store::Error::Generic { store: "backup", source: why.into() });
+        BackupError::Store { action: "read", object, place: self.archive.place().shown().to_owned(), source }
     }
 
     /// Excludes the object that `error` refers to. If it is a snapshot file, also excludes `base`, which needs it.
@@ -125,19 +148,24 @@ impl Source {
     /// # Errors
     /// Returns `error` itself if it is not about an unreadable or damaged object.
     pub(super) fn leave_out(&self, error: BackupError, base: Base) -> Result<(), BackupError> {
-        let (name, why) = match error {
-            BackupError::Damaged { object, detail } => (object, detail),
+        let (name, why, is_damaged) = match error {
+            BackupError::Damaged { object, detail } => (object, detail, true),
             BackupError::Store { action: "read", object, source, .. } => {
-                (object, without_credentials(&source.to_string()))
+                let is_missing = matches!(*source, object_store::Error::NotFound { .. });
+                (object, without_credentials(&source.to_string()), is_missing)
             }
             error => return Err(error),
         };
         tracing::warn!(object = name, why, "the restore goes on without an object of the backup");
         let mut unusable = self.unusable.lock();
         if name.starts_with("files/") {
-            unusable.push(Unusable { name: format!("base/{base}"), why: format!("it needs {name}") });
+            unusable.push(Unusable {
+                name: format!("base/{base}"),
+                why: format!("it needs {name}"),
+                is_damaged,
+            });
         }
-        unusable.push(Unusable { name, why });
+        unusable.push(Unusable { name, why, is_damaged });
         Ok(())
     }
 
@@ -152,17 +180,24 @@ impl Source {
     /// Plans the restore of a target from the usable objects.
     ///
     /// # Errors
-    /// `Input` if the target cannot be restored; `Damaged` if the reason is an excluded object.
+    /// `Input` if the target cannot be restored; `Damaged` or `Store` if the reason is an excluded object.
     pub async fn plan(&self, target: Target) -> Result<Plan, BackupError> {
         let whole = self.archive.catalog().await?;
         let usable = self.without_unusable(whole.clone());
         let planned = usable.plan(target);
+        let unreadable = self.unusable.lock().iter().rfind(|it| !it.is_damaged).cloned();
+        if let Some(Unusable { name, why, .. }) = unreadable {
+            let end = whole.plan(target)?.end();
+            if !planned.as_ref().is_ok_and(|plan| target != Target::Newest || plan.end() >= end) {
+                return Err(self.read_error(name, why));
+            }
+        }
         if planned.is_ok() {
             return planned;
         }
         whole.plan(target)?;
         // The most recently excluded object is the one that made the restore impossible.
-        let Some(Unusable { name, why }) = self.unusable.lock().last().cloned() else { return planned };
+        let Some(Unusable { name, why, .. }) = self.unusable.lock().last().cloned() else { return planned };
         let before = usable.ranges().into_iter().rev().find(|range| !target.excludes(range.to));
         let before = before.map_or_else(String::new, |range| {
             format!(". `--revision {}` restores the last state before it", range.to.revision)
@@ -189,7 +224,12 @@ impl Source {
         };
         match unusable.iter().find(needs) {
             Some(file) => {
-                Err(BackupError::damaged(&name, format!("it needs {}, but {}", file.name, file.why)))
+                let why = format!("it needs {}, but {}", file.name, file.why);
+                Err(if file.is_damaged {
+                    BackupError::damaged(&name, why)
+                } else {
+                    self.read_error(name, why)
+                })
             }
             None => Ok(base),
         }
@@ -285,32 +325,39 @@ impl Source {
         let time = |end: Option<Point>| end.map_or(0, |end| end.at_ms);
         let own_lineage = self.lineage().await?.unwrap_or_default();
         let (own_end, mut later, mut unknown) = (time(self.end().await?), Vec::new(), Vec::new());
+        let origin = own_lineage.origin(&self.archive.cluster_id);
         for archive in Archive::all(&self.place).await? {
-            let (is_own, opens) =
-                (archive.cluster_id == self.archive.cluster_id, archive.key_id == self.archive.key_id);
-            // Skip this archive itself, and archives of other clusters for other keys, about which nothing can be learned.
-            if is_own == opens {
+            let (cluster_id, key_id) = (archive.cluster_id.clone(), archive.key_id.clone());
+            if (&cluster_id, &key_id) == (&self.archive.cluster_id, &self.archive.key_id) {
                 continue;
             }
             let other = Self::new(&self.place, archive, &self.key);
-            let (end, Archive { cluster_id, key_id, .. }) = (time(other.end().await?), &other.archive);
-            if is_own {
-                if end > own_end {
-                    unknown.push(format!("this cluster has a newer backup for another key, {key_id}"));
+            match other.end_if_later(origin, own_end).await {
+                Ok(Some(end)) => later.push((end, other)),
+                Ok(None) => {}
+                Err(why) => {
+                    unknown.push(format!("the backup of cluster {cluster_id} cannot be opened: {why}"));
                 }
-                continue;
-            }
-            let Some(lineage) = other.lineage().await? else {
-                unknown.push(format!("the backup of cluster {cluster_id} has no base that can be read"));
-                continue;
-            };
-            let is_same = lineage.origin(cluster_id) == own_lineage.origin(&self.archive.cluster_id);
-            if is_same && end > own_end {
-                later.push((end, other));
             }
         }
         later.sort_by_key(|(end, _)| *end);
         Ok((later.into_iter().map(|(_, source)| source).collect(), unknown))
+    }
+
+    /// The time at which this archive ends, if it belongs to the registry `origin` and ends after `after_ms`. Fails if it may do so,
+    /// but cannot be opened.
+    async fn end_if_later(&self, origin: &str, after_ms: u64) -> Result<Option<u64>, BackupError> {
+        let Overview { cluster_id, key_id, origin: stated, alive_ms, .. } =
+            Overview::read(&self.archive).await?;
+        if alive_ms <= after_ms || stated.is_some_and(|stated| stated != origin) {
+            return Ok(None);
+        }
+        if key_id != self.key.public().id() {
+            return Err(BackupError::Input(format!("it is newer, and is for another key, {key_id}")));
+        }
+        let no_base = || BackupError::Input("it has no base that can be read".to_owned());
+        let lineage = self.lineage().await?.ok_or_else(no_base)?;
+        Ok((lineage.origin(&cluster_id) == origin).then_some(alive_ms))
     }
 }
 

@@ -29,8 +29,10 @@ restore-protections-lost = PROTECTIONS LOST, because these people were added lat
 restore-protections-lost-advice = They are unprotected if an agency registers them again. Tell the protecting agency now, so that it orders each protection again as soon as the person is registered. An auditor finds the agency, officer, time and case number of each order with `dancu audit history --uid UID --json`. An inherited protection has no order there: `dancu audit find --json` lists the other people of the birth or merge, and their history has it.
 restore-not-in-proof = This does not show whether a restore has since undone a write. `dancu audit find --writes` and `dancu audit history` mark undone writes.
 
-## After the backup key was changed
+## Several archives in one location
 
 backup-closed = closed
 backup-continued = the backup of this cluster continues with the key { $key }
+backup-replaced = the registry continues in the backup of cluster { $cluster }
+backup-test-copy = a test copy: it has no writes of its own
 backup-newer-key = This cluster has a newer backup for another key, { $key }. If `backup.key` was changed, run the drill with that key: the backup for the old key cannot catch up with the cluster.

@@ -29,8 +29,10 @@ restore-protections-lost = BIỆN PHÁP BẢO VỆ BỊ MẤT, vì những ngư�
 restore-protections-lost-advice = Họ sẽ không được bảo vệ nếu một cơ quan đăng ký lại họ. Hãy báo ngay cho cơ quan bảo vệ để áp dụng lại từng biện pháp ngay khi người đó được đăng ký. Người kiểm tra có thể xem cơ quan, cán bộ, thời điểm và số hồ sơ của từng lần áp dụng bằng `dancu audit history --uid UID --json`. Biện pháp được kế thừa không có lần áp dụng nào ở đó: `dancu audit find --json` liệt kê những người khác trong lần khai sinh hoặc hợp nhất, và lịch sử của họ có lần áp dụng đó.
 restore-not-in-proof = Kết quả này không cho biết một lượt ghi có bị hoàn tác do khôi phục dữ liệu hay không. `dancu audit find --writes` và `dancu audit history` đánh dấu các lượt ghi đã bị hoàn tác.
 
-## After the backup key was changed
+## Several archives in one location
 
 backup-closed = đã đóng
 backup-continued = bản sao lưu của cụm này được tiếp tục với khóa { $key }
+backup-replaced = cơ sở dữ liệu tiếp tục trong bản sao lưu của cụm { $cluster }
+backup-test-copy = bản sao thử: không có lần ghi nào của riêng nó
 backup-newer-key = Cụm này có bản sao lưu mới hơn cho một khóa khác, { $key }. Nếu `backup.key` đã được thay, hãy diễn tập với khóa đó: bản sao lưu của khóa cũ không thể theo kịp cụm.

@@ -126,6 +126,49 @@ async fn unrecoverable_damage_is_reported_with_the_last_restorable_revision() {
 }
 
 #[tokio::test]
+async fn object_that_the_store_fails_to_deliver_is_never_called_damaged() {
+    let (place, text) = (in_memory(), PrivateKey::generate().unwrap());
+    let key = || PrivateKey::parse(&text).unwrap();
+    archived_by_two(7, &place, &key().public()).await;
+    for kind in ["log", "base", "files"] {
+        let source = Source::find(&place, key(), None).await.unwrap();
+        let base = source.plan(Target::Newest).await.unwrap().base;
+        for name in source.archive().place().list(kind).await.unwrap() {
+            let cause = Box::new(object_store::Error::Generic { store: "S3", source: "SlowDown".into() });
+            let (object, place) = (format!("{kind}/{name}"), String::new());
+            source
+                .leave_out(BackupError::Store { action: "read", object, place, source: cause }, base)
+                .unwrap();
+        }
+        let scratch = tempfile::tempdir().unwrap();
+        let error = restore(&source, &open_state(scratch.path()), Target::Newest, |_| ()).await.unwrap_err();
+        assert!(
+            matches!(error, BackupError::Store { .. }) && error.to_string().contains("SlowDown"),
+            "{error}"
+        );
+        assert_eq!(source.left_out(), [""; 0]);
+    }
+}
+
+#[tokio::test]
+async fn later_archive_for_another_key_is_named_unless_it_belongs_to_another_registry() {
+    let (folder, place, own, other) = (tempfile::tempdir().unwrap(), in_memory(), key(), key().public());
+    let mut register = Register::open(folder.path(), 5);
+    for (cluster_id, key) in
+        [("earlier", other), (CLUSTER, own.public()), ("later", other), ("foreign", other)]
+    {
+        (0..10).for_each(|_| register.grow());
+        register.archive_base(&Archive::of(&place, cluster_id, &key), &key).await;
+    }
+    Archive::of(&place, "foreign", &other).put_lineage(&Lineage::default()).await.unwrap();
+    let (_, unknown) = Source::find(&place, own, None).await.unwrap().later().await.unwrap();
+    assert!(
+        matches!(&unknown[..], [it] if it.contains("cluster later") && it.contains(&other.id())),
+        "{unknown:?}"
+    );
+}
+
+#[tokio::test]
 async fn key_of_another_backup_and_a_missing_folder_are_refused() {
     let folder = tempfile::tempdir().unwrap();
     let (place, key) = (Place::open(folder.path().to_str().unwrap()).unwrap(), key());

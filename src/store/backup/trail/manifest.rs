@@ -78,7 +78,7 @@ impl LogState {
 
 impl Archive {
     /// Reads the manifest. A corrupt one counts as absent, because it is rewritten every few seconds.
-    pub(super) async fn trail_manifest(&self) -> Result<Option<Manifest>, BackupError> {
+    pub(in crate::backup) async fn trail_manifest(&self) -> Result<Option<Manifest>, BackupError> {
         Ok(self.place().get(MANIFEST).await?.and_then(|text| serde_json::from_slice(&text).ok()))
     }
 

@@ -89,21 +89,37 @@ pub fn look(data_folder: &Path) -> Result<Applied, StorageError> {
 /// # Errors
 /// As [`StateStore::open`](super::StateStore::open).
 pub fn look_with(data_folder: &Path, keyring: &Arc<Keyring>) -> Result<Applied, StorageError> {
+    live_path(data_folder)?.map_or_else(|| Ok(Applied::default()), |path| read_applied(&path, keyring))
+}
+
+/// The database of the live generation; `None` if the node has no state.
+pub(super) fn live_path(data_folder: &Path) -> Result<Option<PathBuf>, StorageError> {
     let state_folder = data_folder.join("state");
-    let Some(number) = read_current(&state_folder)? else { return Ok(Applied::default()) };
-    read_applied(&state_folder.join(name(number)), keyring)
+    Ok(read_current(&state_folder)?.map(|number| state_folder.join(name(number))))
 }
 
 /// The position in the database at `path`, which must not be open for writing.
 pub(super) fn read_applied(path: &Path, keyring: &Arc<Keyring>) -> Result<Applied, StorageError> {
+    Ok(Position::read(read_only(path, keyring, Table::Meta)?)?.unwrap_or_default())
+}
+
+/// The stored value of a row if it exists, or the error of reading it.
+type RawValue = Result<Option<Vec<u8>>, StorageError>;
+
+/// Opens one table of a database that is not open for writing. Returns a function that looks up a stored value.
+pub(super) fn read_only(
+    path: &Path,
+    keyring: &Arc<Keyring>,
+    table: Table,
+) -> Result<impl Fn(&[u8]) -> RawValue, StorageError> {
     let options = StateOptions { block_cache_bytes: 1 << 20, keyring: keyring.clone(), ..Default::default() };
     let options = options::rocks(&options);
-    let meta = [(Table::Meta.name(), options.clone())];
-    let db = DB::open_cf_with_opts_for_read_only(&options, path, meta, false)
+    let db = DB::open_cf_with_opts_for_read_only(&options, path, [(table.name(), options.clone())], false)
         .map_err(StorageError::rocks("read", path))?;
-    let table = db.cf_handle(Table::Meta.name()).expect("every database has it");
-    let row = |key: &[u8]| db.get_cf(table, key).map_err(StorageError::rocks("read", path));
-    Ok(Position::read(row)?.unwrap_or_default())
+    Ok(move |key: &[u8]| {
+        let table = db.cf_handle(table.name()).expect("it was opened");
+        db.get_cf(table, key).map_err(StorageError::rocks("read", path))
+    })
 }
 
 /// Makes a generation the live one, durably.

@@ -118,6 +118,7 @@ mod instant;
 pub mod load;
 mod open;
 mod options;
+mod outlook;
 mod position;
 mod prefetch;
 mod projection;
@@ -170,6 +171,8 @@ pub use self::feed::{ChangeScan, ScanLimit};
 pub use self::find::NameCursor;
 pub use self::generation::{look, look_with};
 pub use self::options::{StateObserver, StateOptions};
+#[doc(hidden)]
+pub use self::outlook::Outlook;
 pub use self::position::FirstRevision;
 pub use self::prefetch::counting_reads;
 pub use self::receive::{Incoming, ReceiveError};
