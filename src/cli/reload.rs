@@ -1,4 +1,4 @@
-//! Handles SIGHUP in `dancu node`: reloads the certificates, `log.level` and `log.slow_call_ms`.
+//! Handles SIGHUP in `dancu node`: reloads the certificates, `log.level` and `log.slow_call_ms`, and repairs a lost keyring.
 //!
 //! The certificates and the configuration are reloaded independently, and whichever is invalid keeps its previous state. All other
 //! settings need a restart.
@@ -37,6 +37,8 @@ impl Hangups {
         load: impl Fn() -> Result<NodeConfig, ConfigError> + Send + Sync + 'static,
     ) {
         let (node, running, load) = (serving.node().clone(), serving.config().clone(), Arc::new(load));
+        let next = load.clone();
+        node.set_config_source(Arc::new(move || next().ok()));
         tokio::spawn(async move {
             while self.0.recv().await.is_some() {
                 tracing::info!(target: RELOAD_TARGET, "SIGHUP: reloading the log settings and the certificates");
@@ -46,6 +48,7 @@ impl Hangups {
                 let applied = loaded.map_err(|error| error.to_string());
                 report(applied.and_then(|config| apply(&running, config, &node.metrics().slow_log)));
                 node.reload_certificates().await;
+                node.repair_keyring().await;
             }
         });
     }

@@ -182,8 +182,6 @@ impl Replica {
                 Some(reply::Reply::NodeId(id)) => id,
                 other => return Err(Error::refused(other)),
             };
-            let to = To { address, ..To::member(member.node_id, &member) };
-            ask(me, to, &self.identity.cluster_id).await?;
         } else if answer.cluster_id != self.identity.cluster_id {
             return Err(state(format!("{} belongs to another cluster, {}", member.name, answer.cluster_id)));
         } else if self.retired(member.node_id)? {
@@ -192,6 +190,8 @@ impl Replica {
                 member.name, member.node_id
             )));
         }
+        // Also for a node that has its id from an earlier request, because it may have failed to start, or still be starting.
+        ask(me, To { address, ..To::member(member.node_id, &member) }, &self.identity.cluster_id).await?;
         let adding = self.raft.add_learner(member.node_id, member.clone(), false);
         let added = tokio::time::timeout(TIMEOUT, adding).await;
         let added = added.map_err(|_| {

@@ -34,6 +34,7 @@ use crate::raft::peer::server;
 use crate::raft::read::{ReadMode, Reading};
 use crate::raft::replica::Replica;
 use crate::tasks::disk_space::DiskMonitor;
+use crate::tasks::encryption::next_start::ConfigSource;
 use crate::tasks::{audit_copies, audit_sync, restoration};
 use dancu_store::audit::Audit;
 use dancu_store::receipt::{KeySet, Keyring};
@@ -89,7 +90,10 @@ pub struct About {
 /// One node of a cluster.
 pub struct Node {
     pub(crate) config: NodeConfig,
+    pub(crate) config_source: Arc<OnceLock<ConfigSource>>,
     member: Member,
+    /// Set as soon as it is stored, which may be long before the replica runs.
+    pub(super) identity: OnceLock<Identity>,
     metrics: Arc<Metrics>,
     /// The TLS identity for peers; `None` without TLS.
     pub(crate) tls: Option<Arc<Tls>>,
@@ -156,7 +160,9 @@ impl Node {
         };
         let node = Arc::new(Self {
             config,
+            config_source: Arc::default(),
             member,
+            identity: OnceLock::new(),
             metrics,
             tls,
             client_tls: OnceLock::new(),
@@ -184,9 +190,11 @@ impl Node {
 
     async fn start_replica(&self, identity: Identity) -> Result<(), StartError> {
         tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id, "taking part in the cluster");
+        self.identity.get_or_init(|| identity.clone());
         let member = Member { node_id: identity.node_id, ..self.member.clone() };
         let replica =
             Replica::open(&self.config, identity, member, self.metrics.clone(), self.tls.clone()).await?;
+        self.watch_keys(&replica);
         let twice = |_| StartError::Replica("this node already takes part in a cluster".to_owned());
         self.replica.set(replica).map_err(twice)
     }

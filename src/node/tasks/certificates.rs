@@ -50,14 +50,21 @@ impl Node {
             }
         }
         let masters = Masters::of(&config.encryption)?;
-        let has_master = masters.current.is_some();
+        let fingerprint = masters.current.as_ref().map(|key| format!(" (fingerprint {})", key.fingerprint()));
+        warnings.extend(masters.previous.as_ref().map(|key| {
+            format!(
+                "a previous master key is set (fingerprint {}). Destroy a key only when `dancu cluster status` shows this node as \
+                 encrypted with another one",
+                key.fingerprint()
+            )
+        }));
         let keyring = Keyring::open_to_read(&config.data_dir, masters)?;
-        let outcome = match (has_master, keyring.seals()) {
+        let outcome = match (fingerprint.is_some(), keyring.seals()) {
             (false, _) => "none, so files are written unencrypted",
             (true, false) => "well-formed; the data directory has no encrypted files to try it on",
             (true, true) => "decrypts the keyring of the data directory",
         };
-        checked.push(format!("master key: {outcome}"));
+        checked.push(format!("master key: {outcome}{}", fingerprint.unwrap_or_default()));
         Ok((checked, warnings))
     }
 

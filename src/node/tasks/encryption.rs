@@ -3,7 +3,7 @@
 //!
 //! A failure does not stop the node, because the files stay readable. The status reports it, and the task tries again.
 
-mod key_file;
+pub(crate) mod next_start;
 #[cfg(test)]
 mod tests;
 
@@ -44,14 +44,16 @@ struct Findings {
     /// The last survey; `None` before the first one, and after one that failed.
     survey: Option<Survey>,
     problem: String,
-    /// Why the node could not start again with its master key file; empty if it could.
+    /// Why the node could not start again with its keys; empty if it could.
     key_problem: String,
 }
 
 /// The state of a replica's encryption.
 pub fn status(replica: &Replica) -> EncryptionStatus {
     let keyring = replica.state.keyring();
-    describe(keyring.seals(), keyring.old_keys(), &replica.encryption.0.lock())
+    let (master_key_fingerprint, data_key_created_ms) = keyring.active().unwrap_or_default();
+    let progress = describe(keyring.seals(), keyring.old_keys(), &replica.encryption.0.lock());
+    EncryptionStatus { master_key_fingerprint, data_key_created_ms, ..progress }
 }
 
 fn describe(has_master_key: bool, old_keys: usize, findings: &Findings) -> EncryptionStatus {
@@ -71,10 +73,11 @@ fn describe(has_master_key: bool, old_keys: usize, findings: &Findings) -> Encry
         remaining_files: survey.map_or(0, |survey| survey.stale.len() as u64),
         old_keys: u32::try_from(old_keys).unwrap_or(u32::MAX),
         problem: problem.clone(),
+        ..EncryptionStatus::default()
     }
 }
 
-/// Starts the task, and the check of the master key file. They end with the replica.
+/// Starts the task. It ends with the replica.
 pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
     let task = Task {
         replica: Arc::downgrade(replica),
@@ -84,8 +87,6 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
         progressed: Instant::now(),
     };
     tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(task.run()));
-    let watch = key_file::watch(Arc::downgrade(replica), config.clone());
-    tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(watch));
 }
 
 struct Task {

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use dancu_proto::cluster::{EncryptionState, EncryptionStatus, NodeState, NodeStatus};
+use dancu_runtime::machine::now_ms;
 use serde_json::{Value, json};
 
 use super::diagnosis::{Diagnosis, id};
@@ -73,7 +74,7 @@ pub fn node_json(n: &NodeStatus, nodes: &[NodeStatus]) -> Value {
 }
 
 /// The columns of the table, each with a rank. On a narrow terminal, the highest ranks are dropped first, and rank 0 never.
-const COLUMNS: [(&str, u8); 14] = [
+const COLUMNS: [(&str, u8); 16] = [
     ("node", 0),
     ("name", 0),
     ("role", 4),
@@ -87,6 +88,8 @@ const COLUMNS: [(&str, u8); 14] = [
     ("free", 2),
     ("version", 3),
     ("encryption", 11),
+    ("master key", 12),
+    ("data key age", 13),
     ("address", 8),
 ];
 
@@ -177,11 +180,20 @@ pub(super) fn audit_backlog(node: &NodeStatus) -> Option<String> {
     }
 }
 
+fn age(ms: u64) -> String {
+    match ms / 60_000 {
+        minutes @ ..120 => format!("{minutes} min"),
+        minutes @ ..2880 => format!("{} h", minutes / 60),
+        minutes => format!("{} d", minutes / 1440),
+    }
+}
+
 fn status_row(n: &NodeStatus, nodes: &[NodeStatus]) -> Vec<String> {
     let member = n.member.clone().unwrap_or_default();
     let reached = n.state() != NodeState::Unspecified;
     let shown = |is_known: bool, text: String| if is_known { text } else { "-".to_owned() };
     let number = |value: u64| shown(reached, value.to_string());
+    let keys = n.encryption.as_ref().filter(|it| !it.master_key_fingerprint.is_empty());
     let is_measured = n.disk_size_bytes != 0;
     vec![
         member.node_id.to_string(),
@@ -197,6 +209,8 @@ fn status_row(n: &NodeStatus, nodes: &[NodeStatus]) -> Vec<String> {
         shown(is_measured, binary(n.disk_free_bytes)),
         shown(!n.version.is_empty(), n.version.clone()),
         shown(reached, encryption_word(n).to_owned()),
+        keys.map_or_else(|| "-".to_owned(), |it| it.master_key_fingerprint.clone()),
+        keys.map_or_else(|| "-".to_owned(), |it| age(now_ms().saturating_sub(it.data_key_created_ms))),
         member.client_address,
     ]
 }

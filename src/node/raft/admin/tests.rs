@@ -232,3 +232,21 @@ async fn status_reports_a_node_without_an_audit_log() {
     }
     site.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn add_succeeds_when_repeated_after_the_key_command_failed() {
+    let mut site = Cluster::formed(1, |_| ()).await;
+    let key = site.directory.path().join("key");
+    let provide = || std::fs::write(&key, "1".repeat(64)).unwrap();
+    provide();
+    let command = Some(vec!["cat".to_owned(), key.display().to_string()]);
+    site.start_with("p1", Role::Provincial, |config| config.encryption.key_command = command).await;
+    std::fs::remove_file(&key).unwrap();
+    for _ in 0..2 {
+        assert_rejected(site.add(site.address(1)).await, "key_command");
+    }
+    provide();
+    assert_eq!(site.add(site.address(1)).await.unwrap().node_id, 2);
+    site.ready().await;
+    site.stop().await;
+}

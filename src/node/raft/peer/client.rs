@@ -41,8 +41,11 @@ const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 /// Timeout for `Identify`. It allows for opening a connection to a distant node or over a busy link.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Timeout for a node to store its new identity.
-const ADOPT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Timeout for a call to a node outside the cluster.
+const STRANGER_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Timeout for a node to start with its new identity, for which it runs its key command.
+const ADOPT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The client for this node's calls to its peers. It keeps three connections to each peer, each opened at its first call.
 pub struct PeerCalls {
@@ -367,8 +370,8 @@ impl PeerCalls {
 pub async fn adopt(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Status> {
     let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
     let lineage = (to.id != 0 && !me.lineage.forks.is_empty()).then(|| me.lineage.as_ref().clone());
-    let request =
-        timed(AdoptRequest { cluster_id: cluster_id.to_owned(), node_id: to.id, lineage }, ADOPT_TIMEOUT);
+    let limit = if to.id == 0 { STRANGER_TIMEOUT } else { ADOPT_TIMEOUT };
+    let request = timed(AdoptRequest { cluster_id: cluster_id.to_owned(), node_id: to.id, lineage }, limit);
     Ok(client.adopt(request).await?.into_inner())
 }
 
@@ -379,7 +382,7 @@ pub async fn adopt(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptRespons
 /// The call's status; `PERMISSION_DENIED` if this node is not authorized to fence it; `UNIMPLEMENTED` from earlier versions.
 pub async fn fence(me: &Me, to: To<'_>, request: FenceRequest) -> Result<FenceResponse, Status> {
     let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
-    let request = timed(request, ADOPT_TIMEOUT);
+    let request = timed(request, STRANGER_TIMEOUT);
     Ok(client.fence(request).await?.into_inner())
 }
 

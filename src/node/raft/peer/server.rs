@@ -21,6 +21,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 pub use self::acknowledging::Installing;
 use dancu_domain::level::{HIGHEST, LOWEST};
+use dancu_proto::cluster::Member;
 use dancu_proto::peer::peer_server::{Peer, PeerServer};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse, AppendDone,
@@ -374,12 +375,13 @@ impl Peer for PeerService {
             let adopted = self.node.join(cluster_id, node_id, lineage.unwrap_or_default()).await;
             adopted.map_err(|error| Status::already_exists(error.to_string()))?;
         }
-        let (cluster_id, formed) = (self.node.about().cluster_id, self.node.formed());
+        let (cluster_id, node_id) =
+            self.node.identity.get().map(|it| (it.cluster_id.clone(), it.node_id)).unwrap_or_default();
         let lineage = self.node.replica().ok().map(|replica| replica.calls.me().lineage.as_ref().clone());
         Ok(Response::new(AdoptResponse {
-            member: Some(self.node.member()),
+            member: Some(Member { node_id, ..self.node.member() }),
             cluster_id,
-            formed,
+            formed: self.node.formed(),
             lineage,
             lowest_level: Some(LOWEST),
             highest_level: Some(HIGHEST),

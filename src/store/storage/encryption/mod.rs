@@ -21,6 +21,7 @@ use dancu_encryption::Files;
 use dancu_runtime::background::Pace;
 
 pub use self::survey::Survey;
+pub(super) use self::survey::has_encrypted_files;
 use super::error::StorageError;
 use super::log::LogStore;
 use super::state::StateStore;

@@ -77,6 +77,11 @@ impl Survey {
     }
 }
 
+/// True if any file of a data directory has the header of an encrypted file.
+pub(in crate::storage) fn has_encrypted_files(data: &Path) -> Result<bool, StorageError> {
+    Ok(covered_files(data)?.paths.iter().any(|path| matches!(Files::default().key_of(path), Ok(Some(_)))))
+}
+
 /// The files that encryption covers.
 #[derive(Default)]
 pub(super) struct Listing {

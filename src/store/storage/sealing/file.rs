@@ -20,7 +20,7 @@ use parking_lot::{Mutex, RwLock};
 
 use super::{Keyring, Known, MasterKey, Masters, Stored, ValueKey, random};
 use crate::storage::error::StorageError;
-use crate::storage::{data_dir, files};
+use crate::storage::{data_dir, encryption, files};
 
 const NAME: &str = "keyring";
 const DAY_MS: u64 = 86_400_000;
@@ -43,7 +43,7 @@ impl Keyring {
         now_ms: u64,
     ) -> Result<Arc<Self>, StorageError> {
         let path = data.join(NAME);
-        let found: KeyringFile = files::read_message(&path)?.unwrap_or_default();
+        let found = read(data)?;
         let (mut keys, mut file) = (unwrap_all(&path, &found, &masters)?, found.clone());
         if let Some(master) = &masters.current {
             let is_young =
@@ -69,7 +69,7 @@ impl Keyring {
     /// As [`Keyring::open`].
     pub fn open_to_read(data: &Path, masters: Masters) -> Result<Arc<Self>, StorageError> {
         let path = data.join(NAME);
-        let file = files::read_message(&path)?.unwrap_or_default();
+        let file = read(data)?;
         let keys = unwrap_all(&path, &file, &masters)?;
         Ok(Self::new(None, Stored { file, master: masters.current }, &keys))
     }
@@ -83,7 +83,30 @@ impl Keyring {
             of_values.into_iter().map(secret).map(|(id, bytes)| (id, ValueKey::new(bytes))).collect();
         let known = Known { values, old: stored.file.keys.len() - usize::from(files.is_some()) };
         let files = files.unwrap_or_default();
-        Arc::new(Self { path, files, known: RwLock::new(known), stored: Mutex::new(stored) })
+        let active = stored.master.as_ref().zip(active(&stored.file));
+        let active = active.map(|(master, key)| (master.fingerprint().to_owned(), key.made_at_ms));
+        Arc::new(Self { path, files, active, known: RwLock::new(known), stored: Mutex::new(stored) })
+    }
+
+    /// True if the file still has the keys that are in memory. Blocks.
+    #[doc(hidden)]
+    pub fn is_stored(&self) -> bool {
+        let stored = self.stored.lock();
+        let matches = |path| {
+            files::read_message::<KeyringFile>(path).is_ok_and(|file| file.unwrap_or_default() == stored.file)
+        };
+        self.path.as_deref().is_none_or(matches)
+    }
+
+    /// Writes the file again from memory; durable on return.
+    ///
+    /// # Errors
+    /// `Io` and `Full`.
+    #[doc(hidden)]
+    pub fn store_again(&self) -> Result<(), StorageError> {
+        let mut stored = self.stored.lock();
+        let file = stored.file.clone();
+        self.store(&mut stored, file)
     }
 
     /// Adds the value keys that came with a snapshot; durable on return.
@@ -146,6 +169,20 @@ impl Keyring {
         files::write_message(path, &file)?;
         stored.file = file;
         Ok(())
+    }
+}
+
+/// Reads the file. It may be missing only if nothing of a node's data is encrypted, because a new keyring could not decrypt that.
+fn read(data: &Path) -> Result<KeyringFile, StorageError> {
+    let path = data.join(NAME);
+    match files::read_message(&path)? {
+        None if data_dir::Identity::read(data)?.is_some() && encryption::has_encrypted_files(data)? => Err(StorageError::Keys {
+            what: format!("the keyring {}", path.display()),
+            detail: "it is missing, but the data directory has encrypted files. Nothing was changed. If the node is still running, \
+                     send it SIGHUP, and it writes the file again. Otherwise put the file back, or replace the node"
+                .to_owned(),
+        }),
+        file => Ok(file.unwrap_or_default()),
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use dancu_runtime::config::EncryptionConfig;
-use dancu_sha256::{hex, unhex};
+use dancu_sha256::{Sha256, hex, unhex};
 use ring::aead::{Aad, LessSafeKey, NONCE_LEN, Nonce};
 
 use super::{KEY_LEN, cipher, command, random};
@@ -26,7 +26,10 @@ pub(super) const MAX_TEXT_BYTES: u64 = 4096;
 const FORBIDDEN_MODE: u32 = 0o027;
 
 /// A key that encrypts data keys.
-pub struct MasterKey(LessSafeKey);
+pub struct MasterKey {
+    cipher: LessSafeKey,
+    fingerprint: String,
+}
 
 /// The master keys that a node is started with.
 #[derive(Debug, Default)]
@@ -120,7 +123,12 @@ impl MasterKey {
         let bytes = bytes.and_then(|bytes| bytes.try_into().ok()).ok_or_else(|| {
             unusable(what, "it is neither 64 hexadecimal digits, as `openssl rand -hex 32` prints them, nor 32 bytes in base64")
         })?;
-        Ok(Self(cipher(&bytes)))
+        Ok(Self { cipher: cipher(&bytes), fingerprint: hex(&Sha256::digest(hex(&bytes))[..8]) })
+    }
+
+    /// Identifies the key without revealing it: the first 16 digits of the SHA-256 of its lowercase hexadecimal form.
+    pub fn fingerprint(&self) -> &str {
+        &self.fingerprint
     }
 
     /// Encrypts a data key for storage. The result is the nonce, the ciphertext and the tag.
@@ -128,7 +136,7 @@ impl MasterKey {
         // A random nonce is safe: a master key wraps far too few keys in its lifetime for a collision.
         let nonce: [u8; NONCE_LEN] = random()?;
         let mut bytes = key.to_vec();
-        let sealed = self.0.seal_in_place_append_tag(
+        let sealed = self.cipher.seal_in_place_append_tag(
             Nonce::assume_unique_for_key(nonce),
             Aad::from(purpose(id)),
             &mut bytes,
@@ -142,7 +150,7 @@ impl MasterKey {
         let (nonce, sealed) = wrapped.split_first_chunk::<NONCE_LEN>()?;
         let mut bytes = sealed.to_vec();
         let nonce = Nonce::assume_unique_for_key(*nonce);
-        let plain = self.0.open_in_place(nonce, Aad::from(purpose(id)), &mut bytes).ok()?;
+        let plain = self.cipher.open_in_place(nonce, Aad::from(purpose(id)), &mut bytes).ok()?;
         plain.try_into().ok()
     }
 }

@@ -45,6 +45,8 @@ pub struct Keyring {
     /// The file of the keyring; `None` if it must not be changed.
     path: Option<PathBuf>,
     files: Files,
+    /// The fingerprint of the master key, and the creation time of the active data key.
+    active: Option<(String, u64)>,
     /// Separate from `stored`, which stays locked during an fsync.
     known: RwLock<Known>,
     stored: Mutex<Stored>,
@@ -74,6 +76,12 @@ impl Keyring {
     /// True if new files are encrypted.
     pub fn seals(&self) -> bool {
         self.files.encrypts()
+    }
+
+    /// The fingerprint of the master key, and when the active data key was created, in milliseconds since 1970-01-01T00:00:00Z.
+    #[doc(hidden)]
+    pub fn active(&self) -> Option<(String, u64)> {
+        self.active.clone()
     }
 
     /// The number of data keys in the keyring file other than the active one.

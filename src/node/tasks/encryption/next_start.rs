@@ -1,0 +1,169 @@
+//! Checks that a running node could decrypt its data at its next start. The node needs its keyring and its master keys only then,
+//! so their loss would otherwise stay unnoticed until it is too late.
+//!
+//! The check uses the settings as they are on disk now. It runs no key command, which may be slow or billed.
+
+use std::path::Path;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use dancu_runtime::config::{EncryptionConfig, NodeConfig};
+use dancu_runtime::{background, machine};
+
+use crate::raft::node::Node;
+use crate::raft::replica::{Replica, upgrade_after};
+use dancu_store::storage::error::StorageError;
+use dancu_store::storage::sealing::{Keyring, MasterKey, Masters};
+
+/// The time between two checks.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Reads the configuration of the next start, if it can. Blocks.
+pub type ConfigSource = Arc<dyn Fn() -> Option<NodeConfig> + Send + Sync>;
+
+impl Node {
+    /// Sets how the configuration of the next start is read. Without it, the node assumes that nothing has changed.
+    #[doc(hidden)]
+    pub fn set_config_source(&self, source: ConfigSource) {
+        // Only the first call counts.
+        let _ = self.config_source.set(source);
+    }
+
+    /// Writes the keyring again if its file is missing or damaged, and logs the outcome.
+    #[doc(hidden)]
+    pub async fn repair_keyring(&self) {
+        let Ok(state) = self.replica().map(|replica| replica.state.clone()) else { return };
+        match machine::blocking(move || (!state.keyring().is_stored()).then(|| state.keyring().store_again()))
+            .await
+        {
+            Ok(Some(Ok(()))) => tracing::warn!("the keyring was written again from memory"),
+            Ok(Some(Err(error))) => tracing::error!(%error, "the keyring cannot be written"),
+            Ok(None) | Err(_) => {}
+        }
+    }
+
+    /// Starts the periodic check; it ends with the replica.
+    pub(crate) fn watch_keys(&self, replica: &Arc<Replica>) {
+        if !replica.state.keyring().seals() {
+            return;
+        }
+        let (source, running) = (self.config_source.clone(), self.config.clone());
+        let check = move |keyring: &Keyring| {
+            let next = source.get().and_then(|load| load());
+            problem(&running.data_dir, keyring, &next.as_ref().unwrap_or(&running).encryption)
+                .unwrap_or_default()
+        };
+        tokio::spawn(
+            replica.stopping.clone().run_until_cancelled_owned(watch(Arc::downgrade(replica), check)),
+        );
+    }
+}
+
+/// Repeats the check, and logs each change of its outcome.
+async fn watch(replica: Weak<Replica>, check: impl Fn(&Keyring) -> String + Clone + Send + 'static) {
+    let parts = |replica: Arc<Replica>| (replica.encryption.0.clone(), replica.state.clone());
+    while let Some((findings, state)) = upgrade_after(&replica, CHECK_INTERVAL).await.map(parts) {
+        let check = check.clone();
+        let Ok(problem) = background::run(move || check(state.keyring())).await else { return };
+        let before = std::mem::replace(&mut findings.lock().key_problem, problem.clone());
+        if problem.is_empty() && !before.is_empty() {
+            tracing::info!("this node's keys are usable again");
+        } else if problem != before {
+            tracing::error!(problem, "THIS NODE COULD NOT START AGAIN");
+        }
+    }
+}
+
+/// Why a node that runs with `keyring` could not start with the settings `next`.
+fn problem(data: &Path, keyring: &Keyring, next: &EncryptionConfig) -> Option<String> {
+    let advised = |what: &str, advice: &str| {
+        format!("{what}. Do not restart the node until `dancu node --check` passes: {advice}")
+    };
+    if !keyring.is_stored() {
+        return Some(advised(
+            "its file `keyring` is missing or damaged",
+            "send it SIGHUP, and it writes the file again",
+        ));
+    }
+    let mut files =
+        [("key_file", &next.key_file), ("previous_key_file", &next.previous_key_file)].into_iter();
+    let unusable = files.find_map(|(setting, path)| {
+        Some((setting, path.as_ref().filter(|it| MasterKey::read(it).is_err())?))
+    });
+    if let Some((setting, path)) = unusable {
+        let what = format!(
+            "the master key file {} is missing, unreadable, malformed or open to other users",
+            path.display()
+        );
+        return Some(advised(&what, &format!("restore the file, or correct encryption.{setting}")));
+    }
+    if next.key_command.is_some() || next.previous_key_command.is_some() {
+        return None;
+    }
+    let opened = Masters::of(next).and_then(|masters| Keyring::open_to_read(data, masters));
+    matches!(opened, Err(StorageError::Keys { .. })).then(|| {
+        let what = "its settings give it no master key, or another key than the one that it started with";
+        advised(what, "restore that key, or set it as encryption.previous_key_file")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+    use crate::testing::cluster::Cluster;
+
+    #[test]
+    fn key_file_that_would_prevent_a_start_is_reported() {
+        let folder = tempfile::tempdir().unwrap();
+        let at = |name: &str| folder.path().join(name);
+        for (name, digit, mode) in
+            [("own", "1", 0o600), ("new", "2", 0o600), ("bad", "x", 0o600), ("open", "1", 0o644)]
+        {
+            fs::write(at(name), digit.repeat(64)).unwrap();
+            fs::set_permissions(at(name), fs::Permissions::from_mode(mode)).unwrap();
+        }
+        fs::create_dir(at("data")).unwrap();
+        let masters = Masters { current: Some(MasterKey::read(&at("own")).unwrap()), previous: None };
+        let keyring = Keyring::open(&at("data"), masters, 90, 0).unwrap();
+        let found = |current: &str, previous: Option<&str>| {
+            let (key_file, previous_key_file) = (Some(at(current)), previous.map(at));
+            problem(
+                &at("data"),
+                &keyring,
+                &EncryptionConfig { key_file, previous_key_file, ..Default::default() },
+            )
+        };
+        assert_eq!([found("own", None), found("new", Some("own"))], [None, None]);
+        for (current, cause) in
+            [("new", "another key"), ("deleted", "missing"), ("bad", "malformed"), ("open", "other users")]
+        {
+            assert!(found(current, None).unwrap().contains(cause), "{current}");
+        }
+        assert!(found("own", Some("destroyed")).unwrap().contains("correct encryption.previous_key_file"));
+        assert!(problem(&at("data"), &keyring, &EncryptionConfig::default()).is_some());
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn lost_keyring_is_reported_never_replaced_by_a_new_one_and_repaired_from_memory() {
+        let command = vec!["echo".to_owned(), "1".repeat(64)];
+        let cluster =
+            Cluster::formed(1, |config| config.encryption.key_command = Some(command.clone())).await;
+        let (node, NodeConfig { data_dir, encryption, .. }) = (&cluster.nodes[0], &cluster.configs[0]);
+        // From sha256sum.
+        assert_eq!(node.status().encryption.unwrap().master_key_fingerprint, "3138bb9bc78df27c");
+        let found = || problem(data_dir, node.replica().unwrap().state.keyring(), encryption);
+        for content in [None, Some(""), Some("damaged")] {
+            let path = data_dir.join("keyring");
+            content.map_or_else(|| fs::remove_file(&path), |content| fs::write(&path, content)).unwrap();
+            assert!(found().unwrap().contains("`keyring` is missing or damaged"));
+            assert!(Keyring::open(data_dir, Masters::of(encryption).unwrap(), 90, 0).is_err());
+            node.repair_keyring().await;
+            assert_eq!(found(), None);
+            Node::check_certificates_and_keys(&cluster.configs[0]).unwrap();
+        }
+        cluster.stop().await;
+    }
+}
