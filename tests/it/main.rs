@@ -63,6 +63,7 @@ mod node_service_manager;
 mod node_trouble;
 mod officers;
 mod people;
+mod procedures;
 mod register_desk;
 mod register_tools;
 mod release_check;

@@ -1,0 +1,116 @@
+//! A seeded operator follows the manual's procedures in a random order, with the command line, real nodes and load.
+//!
+//! After each procedure, every member must serve, and the cluster must have every acknowledged write, the audit record of every
+//! answered read, and every withdrawal of access. A disaster may lose only what the commands reported before it was confirmed.
+//!
+//! `scripts/procedures` runs many seeds. A seed fixes the procedures and their targets, but not the timing.
+
+mod disasters;
+mod load;
+mod site;
+
+use dancu::cli::lab::fleet::master_key;
+use dancu::config::Role;
+use dancu::proto::cluster::EncryptionState;
+use dancu::storage::sealing::MasterKey;
+use dancu_testkit::seeds::{repeat, seeds};
+use rand::seq::IndexedRandom as _;
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+
+use self::site::{Site, until};
+
+#[derive(Clone, Copy, Debug)]
+enum Procedure {
+    Add,
+    Remove,
+    ReplaceVoter,
+    RotateKeys,
+    Drill,
+    TestRestore,
+    Restore,
+    Recover,
+}
+
+const ALL: [Procedure; 8] = [
+    Procedure::TestRestore,
+    Procedure::Add,
+    Procedure::Remove,
+    Procedure::ReplaceVoter,
+    Procedure::RotateKeys,
+    Procedure::Restore,
+    Procedure::Drill,
+    Procedure::Recover,
+];
+
+async fn operate(procedures: &[Procedure], rng: ChaCha8Rng) {
+    let mut site = Site::start(rng).await;
+    for procedure in procedures {
+        println!("{procedure:?}");
+        site.withdraw_access();
+        match procedure {
+            Procedure::Add => site.add(Role::Provincial).await,
+            Procedure::Remove => site.remove(Role::Provincial).await,
+            Procedure::ReplaceVoter => {
+                site.add(Role::Central).await;
+                site.remove(Role::Central).await;
+            }
+            Procedure::RotateKeys => site.rotate_keys().await,
+            Procedure::Drill => {
+                site.backed_up().await;
+                site.run("backup drill backup --key backup.key");
+            }
+            Procedure::TestRestore => site.test_restore().await,
+            Procedure::Restore => site.lose_all_disks().await,
+            Procedure::Recover => site.lose_quorum().await,
+        }
+        site.refill().await;
+        site.verify().await;
+    }
+}
+
+impl Site {
+    /// Removes a node, and deletes its data as the command advises.
+    async fn remove(&mut self, role: Role) {
+        let node = self.choose(role);
+        self.members.retain(|member| *member != node);
+        assert_eq!(self.retry(&format!("cluster remove n{node}")).await["drained"], true);
+        self.destroy(node);
+    }
+
+    async fn rotate_keys(&mut self) {
+        let node = *self.members.choose(&mut self.rng).unwrap();
+        let old = self.config(node).encryption.key_file.unwrap();
+        let new = master_key(&old.with_file_name(format!("{}.key", self.rng.random::<u64>()))).unwrap();
+        self.configure(node, |config| {
+            config.encryption.previous_key_file = config.encryption.key_file.replace(new.clone());
+        });
+        self.restart(node).await;
+        let key = MasterKey::read(&new).unwrap();
+        until(async || {
+            let status = self.status(node).await.encryption.unwrap();
+            let is_done = status.state() == EncryptionState::Encrypted
+                && status.master_key_fingerprint == key.fingerprint();
+            is_done.then_some(()).ok_or(format!("the rotation is stuck: {status:?}"))
+        })
+        .await;
+        self.configure(node, |config| config.encryption.previous_key_file = None);
+        std::fs::remove_file(old).unwrap();
+        self.restart(node).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_procedure_keeps_production_and_its_data() {
+    operate(&ALL, ChaCha8Rng::seed_from_u64(0)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn random_procedures_keep_production_and_its_data() {
+    for seed in seeds(3) {
+        println!("{}", repeat(seed));
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        let procedures = [(); 4].map(|()| *ALL.choose(&mut rng).unwrap());
+        operate(&procedures, rng).await;
+    }
+}
