@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt, AsyncWriteExt, copy};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::sync::{OnceCell, watch};
-use tokio::time::interval;
+use tokio::time::{interval, sleep};
 
 /// The number of bytes that are buffered and forwarded at a time. Heartbeats wait in the same queue.
 const CHUNK_BYTES: usize = 64 << 10;
@@ -31,6 +31,8 @@ struct Shared {
     sent: AtomicU64,
     /// False once the link should no longer be cut.
     breaks: AtomicBool,
+    /// True if the bandwidth also applies to what the node sends.
+    is_symmetric: AtomicBool,
     is_cut: watch::Sender<bool>,
 }
 
@@ -44,7 +46,8 @@ impl Line {
         let pace = Duration::from_secs(1).mul_f64(CHUNK_BYTES as f64 / bytes_per_second as f64);
         let (target, sent, is_cut) = (OnceCell::new(), AtomicU64::new(0), watch::Sender::new(false));
         let breaks = AtomicBool::new(true);
-        let shared = Arc::new(Shared { target, pace, span, sent, breaks, is_cut });
+        let shared =
+            Arc::new(Shared { target, pace, span, sent, breaks, is_symmetric: false.into(), is_cut });
         let address = listener.local_addr()?;
         tokio::spawn(shared.clone().serve(listener));
         Ok(Self { address, shared })
@@ -58,6 +61,12 @@ impl Line {
     /// Sets the node that the link forwards to.
     pub fn leads_to(&self, node: SocketAddr) {
         self.shared.target.set(node).expect("it leads to one node");
+    }
+
+    /// Cuts the link. After [`Line::mend`], it is slow in both directions.
+    pub fn degrade(&self) {
+        self.shared.is_symmetric.store(true, Ordering::Relaxed);
+        self.shared.is_cut.send_replace(true);
     }
 
     /// Waits until the link is cut.
@@ -118,7 +127,19 @@ impl Shared {
                 }
             }
         };
-        let back = copy(&mut far_in, &mut near_out);
-        tokio::try_join!(there, async { back.await.map(drop) }).map(drop)
+        let back = async {
+            let mut piece = vec![0; CHUNK_BYTES / 8];
+            loop {
+                let read = far_in.read(&mut piece).await?;
+                if read == 0 {
+                    return Ok(());
+                }
+                if self.is_symmetric.load(Ordering::Relaxed) {
+                    sleep(self.pace.mul_f64(read as f64 / CHUNK_BYTES as f64)).await;
+                }
+                near_out.write_all(&piece[..read]).await?;
+            }
+        };
+        tokio::try_join!(there, back).map(drop)
     }
 }

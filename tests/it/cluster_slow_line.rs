@@ -10,7 +10,7 @@ use dancu::client::Client;
 use dancu::config::Role;
 use dancu_harness::line::Line;
 use dancu_harness::people::citizen;
-use dancu_harness::{Cluster, TIMEOUT, eventually};
+use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
 /// The parameters of the test.
 struct Shape {
@@ -108,4 +108,29 @@ async fn cluster_slow_line_transfers_a_complete_snapshot() {
     }
     assert_eq!(states[0], states[1]);
     cluster.assert_no_errors();
+}
+
+/// The backlog takes several times as long as the interval at which the voters fetch.
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_slow_line_carries_an_audit_backlog() {
+    let mut cluster = Cluster::start(1, 0).await;
+    import(&cluster.only(0), 1).await;
+    let line = Line::new(30_000, u64::MAX).await.unwrap();
+    cluster.fleet.settings.peer_advertise = Some(line.address().to_string());
+    let far = cluster.fleet.spawn("province-1", Role::Provincial).unwrap();
+    cluster.node(far).wait_serving(TIMEOUT).unwrap();
+    line.leads_to(cluster.node(far).config().peer_listen);
+    cluster.only(0).add_node(cluster.node(far).peer_address()).await.unwrap();
+    cluster.ready(far).await;
+
+    line.degrade();
+    let province = cluster.only(far);
+    for _ in 0..2000 {
+        province.read(api::by_uid(1), api::stale(3_600_000)).await.unwrap();
+    }
+    let has_backlog =
+        async |records| cluster.status(far).await.audit_backlog.filter(|it| it.records == records);
+    eventually("the backlog to be reported", TIMEOUT, async || has_backlog(2000).await).await;
+    line.mend();
+    eventually("the backlog to be copied", TIMEOUT, async || has_backlog(0).await).await;
 }
