@@ -35,8 +35,8 @@ const CLUSTER_AGENCY: &str = "dancu.cluster";
 /// A learner may be promoted, and a voter may receive the leadership, if it is at most this many entries behind.
 const MAX_LAG: u64 = 1000;
 
-/// A node is considered available when it acknowledged a heartbeat within this time.
-const RECENTLY: Duration = Duration::from_secs(3);
+/// How long a node has to respond and catch up before a change of voters.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Timeout for a membership change.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -328,7 +328,12 @@ impl Replica {
                 || lag(metrics, member.node_id).is_some_and(|entries| entries <= MAX_LAG)
         };
         // A timeout is ignored here: the check below reports how far behind the member is.
-        drop(self.raft.wait(Some(2 * RECENTLY)).metrics(is_decided, "a member that has caught up").await);
+        drop(
+            self.raft
+                .wait(Some(2 * CATCH_UP_TIMEOUT))
+                .metrics(is_decided, "a member that has caught up")
+                .await,
+        );
         self.caught_up(member)
     }
 
@@ -344,20 +349,23 @@ impl Replica {
         }
     }
 
-    /// Rejects a change of voters if no quorum of the new voters is available, because the change would block all writes. Waits
-    /// briefly, because a new leader has not received any responses yet.
+    /// Rejects a change of voters that would block all writes. A quorum of the new voters must acknowledge a request sent from now on,
+    /// and the whole log as it is now. An earlier response, or a lag of few entries, proves nothing: an entry may be megabytes.
     async fn check_majority(&self, voters: &BTreeSet<u64>, what: &str) -> Result<(), Error> {
-        let me = self.identity.node_id;
+        let (me, begun, end) = (self.identity.node_id, Instant::now(), self.log.last().map(|id| id.index));
         let enough = |metrics: &RaftMetrics<TypeConfig>| {
             let heard = |id: &u64| metrics.heartbeat.as_ref().and_then(|all| all.get(id).copied().flatten());
-            let answers = |id: &&u64| **id == me || heard(id).is_some_and(|at| at.elapsed() < RECENTLY);
+            let matched = |id: &u64| Some((*metrics.replication.as_ref()?.get(id)?)?.index);
+            let is_current =
+                |id: &u64| heard(id).is_some_and(|at| at.elapsed() <= begun.elapsed()) && matched(id) >= end;
+            let answers = |id: &&u64| **id == me || is_current(id);
             voters.iter().filter(answers).count() > voters.len() / 2
         };
-        let wait = self.raft.wait(Some(RECENTLY));
+        let wait = self.raft.wait(Some(CATCH_UP_TIMEOUT));
         let answered = wait.metrics(enough, "answers of the future voters").await;
         answered.map(drop).map_err(|_| {
             state(format!(
-                "{what}: no majority of the {} future voters answers now. Bring the others back first; \
+                "{what}: no majority of the {} future voters answers and has the whole log. Bring the others back, or let them catch up; \
                  `dancu cluster status` shows them",
                 voters.len()
             ))

@@ -441,6 +441,9 @@ pub fn against_removal(nodes: &[NodeStatus], node_id: u64) -> Option<String> {
     let is_it = |node: &&NodeStatus| id(node) == node_id;
     let it = nodes.iter().filter(is_it).find(|node| node.voter)?;
     let others: Vec<_> = nodes.iter().filter(|node| node.voter && !is_it(node)).collect();
+    if others.is_empty() {
+        return Some(format!("{} is the only voter: add and promote another central node first", name(it)));
+    }
     let missing: Vec<_> =
         others.iter().filter(|node| !is_participating(node)).map(|node| name(node)).collect();
     let (left, needed) = (others.len() - missing.len(), others.len() / 2 + 1);

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use dancu_domain::level::HIGHEST;
-use dancu_proto::cluster::{Member, NodeRole, NodeState, RemoveNodeRequest};
+use dancu_proto::cluster::{Member, NodeRole, NodeState, PromoteRequest, RemoveNodeRequest};
 use dancu_proto::peer::admin_request::Op;
 use dancu_proto::store::Lineage;
 use dancu_runtime::config::{NodeConfig, Role};
@@ -249,4 +249,16 @@ async fn add_succeeds_when_repeated_after_the_key_command_failed() {
     assert_eq!(site.add(site.address(1)).await.unwrap().node_id, 2);
     site.ready().await;
     site.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_that_has_just_died_is_not_promoted_into_the_quorum() {
+    let mut site = Cluster::formed(1, |_| ()).await;
+    site.start("c2", Role::Central).await;
+    let node_id = site.add(site.address(1)).await.unwrap().node_id;
+    site.ready().await;
+    site.nodes[1].stop().await;
+    site.admin(Op::Promote(PromoteRequest { node_id })).await.unwrap_err();
+    assert_eq!(site.nodes[0].status().voter_change, None);
+    site.nodes[0].stop().await;
 }
