@@ -7,11 +7,8 @@
 //!
 //! If the calls stop, the node serves again, but only once a quorum has confirmed that it is still a member.
 //!
-//! | A node that cannot be drained | is removed |
-//! |---|---|
-//! | runs with an empty data directory | always, because nothing more can be saved |
-//! | is not running, and has no uncopied records that the cluster knows of | with the advice to keep its data directory |
-//! | has such records, or may still be answering reads | only by force |
+//! Removing a node that cannot be drained needs force if it is known to have uncopied records, or may still be answering reads. It
+//! answers none if its machine refuses the connection, or if it runs with an empty data directory.
 
 #[cfg(test)]
 mod tests;
@@ -227,14 +224,11 @@ impl Replica {
         let size = copies.of_log(*node_id).map(|copy| copy.known).fold(signed, u64::max);
         let lost =
             copies.lacking(&[AuditLogExtent { node_id: *node_id, size, ..AuditLogExtent::default() }], 1);
-        if force || is_empty || (is_down && lost == 0) {
-            return Ok(RemoveNodeResponse {
-                lost_audit_records: lost,
-                drained: is_empty,
-                pending_audit_records: 0,
-            });
+        if force || ((is_down || is_empty) && lost == 0) {
+            return Ok(RemoveNodeResponse { lost_audit_records: lost, ..RemoveNodeResponse::default() });
         }
         let why = match failure {
+            _ if is_empty => "its data directory is empty; is its disk mounted?".to_owned(),
             _ if is_down => "it is not running".to_owned(),
             Some(status) if status.code() == Code::Unimplemented => "it runs an earlier release".to_owned(),
             Some(status) => status.message().to_owned(),
