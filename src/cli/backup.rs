@@ -236,8 +236,7 @@ impl ArchiveStatus {
         let trail = archive.trail().await.map_err(failure)?;
         let mut complaints = survey.complaints(now_ms(), stale_after_ms);
         let is_old = complaints.iter().any(|complaint| matches!(complaint, Complaint::Old(_)));
-        let began_later =
-            |next: &Overview| next.predecessors.last().is_some_and(|fork| fork.at_ms > own.alive_ms);
+        let began_later = |next: &Overview| next.confirmed_at_ms > Some(own.alive_ms);
         let continued_by = own.successor(all).filter(|next| is_old || began_later(next)).cloned();
         if continued_by.is_some() {
             // A closed archive gets neither new entries nor a first base. Its damage still counts.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use dancu_node::raft::recovery::{self, Found, Place, Survivor};
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::machine;
+use dancu_store::audit;
 use dancu_store::storage::data_dir::Identity;
 use dancu_store::storage::state::Outlook;
 use dancu_ui::failure::read_text;
@@ -24,6 +25,8 @@ pub struct Report {
     pub node: Found,
     /// The state at the end of the log. Absent for a damaged node, and in reports of release 0.4.0 and earlier.
     pub log_end: Option<Outlook>,
+    /// The id and the size of each audit log that the node has. Absent in reports of those releases too.
+    pub audit_logs: Option<Vec<(u64, u64)>>,
 }
 
 /// Reads the state of a stopped node.
@@ -34,7 +37,8 @@ pub async fn examine(config: NodeConfig) -> Result<(Survivor, Report), Failure> 
     let read = machine::blocking(move || {
         let survivor = recovery::look(&config)?;
         let log_end = survivor.damage.is_none().then(|| recovery::outlook(&config, &survivor)).transpose()?;
-        let report = Report { node: survivor.found(), log_end };
+        let report =
+            Report { node: survivor.found(), log_end, audit_logs: Some(audit::sizes(&config.data_dir)?) };
         Ok((survivor, report))
     });
     read.await.map_err(Failure::fault)?.map_err(|error| refused(&error))
@@ -140,7 +144,7 @@ pub fn place(place: Option<Place>) -> String {
 }
 
 /// Formats the state of one node in detail.
-pub fn one(Report { node, log_end }: &Report) -> String {
+pub fn one(Report { node, log_end, .. }: &Report) -> String {
     let uncertain = match node.uncertain_entries {
         0 => "all were committed".to_owned(),
         count => format!("{} after it may have been acknowledged or not", grouped(count)),

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use dancu_node::raft::recovery::{self, Fate, Found, NoPlan, Plan};
-use dancu_store::backup::{Overview, Place};
+use dancu_store::backup::{Archive, Overview, Place};
 use dancu_ui::Failure;
 use dancu_ui::json::joined;
 use dancu_ui::output::{Output, grouped, shell_word};
@@ -89,23 +89,28 @@ async fn add_backups(
     sources: &mut Vec<Source>,
     locations: &[String],
 ) -> Result<Option<(Source, String)>, Failure> {
-    let (mut archives, mut names) = (Vec::new(), Vec::new());
+    let (mut archives, mut trails) = (Vec::new(), Vec::new());
     for location in locations {
-        let mut found = Overview::all(&Place::open(location).map_err(failure)?).await.map_err(failure)?;
-        let is_of =
-            |it: &Overview, node: &Source| it.registry() == node.registry || it.cluster_id == node.cluster_id;
-        found.retain(|it| sources.is_empty() || sources.iter().any(|node| is_of(it, node)));
-        if found.is_empty() {
+        let before = archives.len();
+        for archive in Archive::all(&Place::open(location).map_err(failure)?).await.map_err(failure)? {
+            let overview = Overview::read(&archive).await.map_err(failure)?;
+            let is_related = |node: &Source| {
+                overview.registry() == node.registry || overview.cluster_id == node.cluster_id
+            };
+            if sources.is_empty() || sources.iter().any(is_related) {
+                archives.push(overview);
+                trails.push((location, archive.trail().await.map_err(failure)?));
+            }
+        }
+        if archives.len() == before {
             return Err(Failure::Input(format!(
                 "{location} holds no backup of this registry. Is its disk mounted?"
             )));
         }
-        archives.extend(found);
-        names.resize(archives.len(), location);
     }
     let (current, mut chosen) = (Overview::current(&archives, |_| true), None);
-    for (archive, location) in archives.iter().zip(names) {
-        let source = Source::backup(location, archive, &archives);
+    for (archive, (location, trail)) in archives.iter().zip(trails) {
+        let source = Source::backup(location, archive, &trail, &archives);
         if current.is_some_and(|current| std::ptr::eq(current, archive)) {
             chosen = Some((source.clone(), archive.key_id.clone()));
         }
@@ -139,10 +144,13 @@ fn candidates(reports: &[Report], sources: &mut [Source]) -> Vec<Found> {
 fn restore_steps(backup: &Source, survivors: &[Found]) -> Vec<Step> {
     let step = |on: &str, command: &str, why| Step { on: on.to_owned(), command: command.to_owned(), why };
     let (from, cluster_id) = (shell_word(&backup.name), shell_word(&backup.cluster_id));
+    let target = backup.beyond_gap.map(|_| format!(" --revision {}", backup.revision)).unwrap_or_default();
     let mut steps = vec![
         step(
             "new node",
-            &format!("dancu restore {from} --key backup.key --config {CONFIG} --cluster {cluster_id}"),
+            &format!(
+                "dancu restore {from} --key backup.key --config {CONFIG} --cluster {cluster_id}{target}"
+            ),
             "",
         ),
         step("new node", "systemctl start dancu@node", ""),

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use dancu_store::backup::Overview;
+use dancu_store::backup::{Overview, TrailReport};
 use dancu_ui::output::{grouped, table};
 use dancu_ui::time;
 use serde_json::{Value, json};
@@ -25,11 +25,15 @@ pub struct Source {
     inherited: BTreeMap<String, u64>,
     /// The index of the last log entry.
     index: u64,
-    revision: u64,
+    pub revision: u64,
+    /// The last archived revision, if a gap in the backup keeps it from being restored.
+    pub beyond_gap: Option<u64>,
     /// `None` in a report that does not state it.
     last_write_ms: Option<u64>,
-    /// False for a node that has only its own audit log.
-    has_all_audit_logs: bool,
+    /// True for a node that copies the audit logs of the others.
+    is_voter: bool,
+    /// The size of each audit log.
+    audit_logs: BTreeMap<u64, u64>,
     /// Why it must not be used.
     pub excluded: Option<&'static str>,
 }
@@ -38,7 +42,7 @@ pub struct Source {
 pub const UNCONFIRMED: &str = "an unconfirmed restore or recovery";
 
 impl Source {
-    pub fn node(Report { node, log_end }: &Report) -> Self {
+    pub fn node(Report { node, log_end, audit_logs }: &Report) -> Self {
         let unconfirmed = log_end.filter(|end| end.awaits_confirmation).map(|_| UNCONFIRMED);
         Self {
             name: node.name.clone(),
@@ -53,13 +57,15 @@ impl Source {
             index: node.last.map_or(0, |last| last.index),
             revision: log_end.map_or(node.revision, |end| end.revision),
             last_write_ms: log_end.map(|end| end.last_write_ms),
-            has_all_audit_logs: node.members.iter().any(|it| it.node_id == node.node_id && it.voter),
+            beyond_gap: None,
+            audit_logs: audit_logs.iter().flatten().copied().collect(),
+            is_voter: node.members.iter().any(|it| it.node_id == node.node_id && it.voter),
             excluded: unconfirmed.or(node.damage.as_ref().map(|_| "damaged")),
         }
     }
 
     /// Describes one of `all` archives in the examined locations.
-    pub fn backup(location: &str, archive: &Overview, all: &[Overview]) -> Self {
+    pub fn backup(location: &str, archive: &Overview, trail: &TrailReport, all: &[Overview]) -> Self {
         let end = archive.end.unwrap_or_default();
         let incomplete = archive.end.is_none().then_some("it has no complete base backup");
         Self {
@@ -75,7 +81,9 @@ impl Source {
             index: end.index,
             revision: end.revision,
             last_write_ms: archive.end.map(|end| end.at_ms),
-            has_all_audit_logs: true,
+            beyond_gap: archive.beyond_gap,
+            is_voter: false,
+            audit_logs: trail.logs.iter().map(|log| (log.node_id, log.size)).collect(),
             excluded: incomplete.or(archive.is_test_copy(all).then_some("a test copy")),
         }
     }
@@ -105,10 +113,26 @@ impl Source {
     pub fn discarded_changes(&self, all: &[Self]) -> u64 {
         let lacking =
             self.inherited.iter().chain([(&self.cluster_id, &self.revision)]).map(|(cluster_id, own)| {
-                let most = all.iter().filter_map(|it| it.revision_of(cluster_id)).max();
+                let most = all
+                    .iter()
+                    .filter_map(|it| {
+                        it.beyond_gap.filter(|_| it.cluster_id == *cluster_id).or(it.revision_of(cluster_id))
+                    })
+                    .max();
                 most.unwrap_or(0).saturating_sub(*own)
             });
         lacking.fold(0, u64::saturating_add)
+    }
+
+    /// The usable sources of the same kind. Nodes join with their audit logs, and a restore reads those of a location's other archives.
+    fn with_peers<'a>(&'a self, all: &'a [Self]) -> impl Iterator<Item = &'a Self> {
+        let is_peer = |it: &&Self| it.is_backup == self.is_backup && (!it.is_backup || it.name == self.name);
+        all.iter().filter(|it| it.excluded.is_none()).filter(is_peer)
+    }
+
+    /// The number of audit records that other sources have, and that the new cluster would lack.
+    fn discarded_audit_records(&self, all: &[Self]) -> u64 {
+        audit_records(all.iter().filter(|it| it.excluded.is_none())) - audit_records(self.with_peers(all))
     }
 
     /// What choosing this source discards.
@@ -125,17 +149,22 @@ impl Source {
         if usable().any(|it| it.is_newer_than(self)) {
             discards.push("any later change of access".to_owned());
         }
-        if !self.has_all_audit_logs {
+        if self.beyond_gap.is_some() {
+            discards.push("everything after A GAP IN THE BACKUP".to_owned());
+        }
+        if let count @ 1.. = self.discarded_audit_records(all) {
+            discards.push(format!("{} audit records", grouped(count)));
+        }
+        if !self.is_backup && !self.with_peers(all).any(|it| it.is_voter) {
             discards.push("the audit logs of lost nodes".to_owned());
         }
         discards
     }
 
-    /// True if this backup is a better choice than a node. In a tie, the node wins only if it has the audit trail too.
+    /// True if this backup is a better choice than a node. In a tie, it wins only if it keeps more audit records.
     pub fn is_better_than(&self, node: &Self, all: &[Self]) -> bool {
-        let trail_survives =
-            all.iter().any(|it| !it.is_backup && it.excluded.is_none() && it.has_all_audit_logs);
-        self.is_newer_than(node) || (!node.is_newer_than(self) && !trail_survives)
+        let keeps_more = self.discarded_audit_records(all) < node.discarded_audit_records(all);
+        self.is_newer_than(node) || (!node.is_newer_than(self) && keeps_more)
     }
 
     pub fn label(&self) -> String {
@@ -151,9 +180,19 @@ impl Source {
             "last_write_at": self.last_write_ms.map(time::utc),
             "excluded": self.excluded,
             "discarded_changes": self.discarded_changes(all),
+            "discarded_audit_records": self.discarded_audit_records(all),
             "discards": self.discards(all),
         })
     }
+}
+
+/// The number of distinct audit records in these sources.
+fn audit_records<'a>(sources: impl Iterator<Item = &'a Source>) -> u64 {
+    let mut longest = BTreeMap::new();
+    for (node_id, size) in sources.flat_map(|it| &it.audit_logs) {
+        longest.entry(node_id).and_modify(|most: &mut u64| *most = (*most).max(*size)).or_insert(*size);
+    }
+    longest.into_values().fold(0, u64::saturating_add)
 }
 
 /// Formats the sources as a table, newest first.
@@ -186,7 +225,8 @@ mod tests {
             revision,
             index: revision,
             last_write_ms,
-            has_all_audit_logs: true,
+            is_voter: true,
+            audit_logs: [(1, 9)].into(),
             ..Source::default()
         }
     }
@@ -200,7 +240,7 @@ mod tests {
             (source("a", 43, 89), true),
             (source("a", 50, 20), true),
             (source("a", 43, 90), false),
-            (Source { has_all_audit_logs: false, ..source("a", 43, 90) }, true),
+            (Source { audit_logs: [(1, 5), (2, 1)].into(), ..source("a", 43, 90) }, true),
             (Source { last_write_ms: None, ..source("a", 3, 0) }, true),
             (Source { last_write_ms: None, ..source("a", 44, 0) }, false),
         ] {
@@ -219,5 +259,10 @@ mod tests {
         assert_eq!(all.each_ref().map(|it| it.discarded_changes(&all)), [40, 0, 3]);
         assert_eq!(all[1].discards(&all), ["all writes of cluster b", "any later change of access"]);
         assert_eq!(all[2].discards(&all), ["3 changes to records"]);
+
+        let backup = Source { is_backup: true, beyond_gap: Some(45), ..source("a", 43, 90) };
+        let all = [Source { audit_logs: [(1, 5)].into(), ..source("a", 43, 90) }, backup];
+        assert_eq!(all[0].discards(&all), ["2 changes to records", "4 audit records"]);
+        assert_eq!(all[1].discards(&all), ["2 changes to records", "everything after A GAP IN THE BACKUP"]);
     }
 }

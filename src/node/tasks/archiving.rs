@@ -219,7 +219,11 @@ impl Archiving {
     async fn put_lineage(&self, replica: &Replica) -> Result<(), BackupError> {
         let Some(place) = self.place.get() else { return Ok(()) };
         let archive = Archive::of(place, &self.owner.cluster_id, &self.owner.key);
-        self.has_lineage.get_or_try_init(|| archive.put_lineage(&replica.calls.me().lineage)).await.copied()
+        let confirmed_at_ms = replica.state.view().policies().recovery().map_or(0, |it| it.confirmed_at_ms);
+        self.has_lineage
+            .get_or_try_init(|| archive.put_lineage(&replica.calls.me().lineage, confirmed_at_ms))
+            .await
+            .copied()
     }
 
     /// Opens the archive. The location is recorded in the data directory before anything is written to it.

@@ -157,6 +157,17 @@ fn logs(data: &Path) -> Result<Vec<u64>, StorageError> {
     Ok(nodes)
 }
 
+/// The id and the size of each node's log in a stopped node's data directory, according to the durability watermarks. A log whose
+/// watermark cannot be read is unusable, and is left out.
+///
+/// # Errors
+/// If the directory cannot be listed.
+#[doc(hidden)]
+pub fn sizes(data: &Path) -> Result<Vec<(u64, u64)>, StorageError> {
+    let size = |node_id| Some((node_id, log::mark::Mark::open(&folder(data, node_id)).ok()??.promise().0));
+    Ok(logs(data)?.into_iter().filter(|node_id| *node_id != WRITE_LOG).filter_map(size).collect())
+}
+
 /// Like [`machine::blocking`], for work on the audit logs. The work counts against a limit until it ends, even if its caller has
 /// timed out. Callers therefore cannot use up the blocking threads while the disk hangs.
 #[doc(hidden)]

@@ -13,10 +13,17 @@ use serde::{Deserialize, Serialize};
 use super::archive::Archive;
 use super::catalog::Point;
 use super::error::BackupError;
-use super::place::Place;
 
 /// The name of the object.
 const LINEAGE: &str = "lineage";
+
+/// The content of the object.
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    /// 0 for the first cluster of a registry.
+    confirmed_at_ms: u64,
+    predecessors: Vec<Predecessor>,
+}
 
 /// An earlier cluster of the registry. The fields are those of `Fork`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,12 +53,14 @@ pub struct Overview {
     pub origin: Option<String>,
     /// The earlier clusters, oldest first, if they are known.
     pub predecessors: Vec<Predecessor>,
-    /// True if the archive has the object `lineage`.
-    pub is_confirmed: bool,
+    /// When the cluster was confirmed; `None` if the archive lacks the object `lineage`.
+    pub confirmed_at_ms: Option<u64>,
     /// The revision of the oldest base backup.
     pub first_revision: u64,
     /// The last point that can be restored, with the time of its last write.
     pub end: Option<Point>,
+    /// The last revision that was archived, if there is a gap between `end` and it.
+    pub beyond_gap: Option<u64>,
     /// The last time at which the cluster is known to have run, in milliseconds since 1970-01-01T00:00:00Z.
     pub alive_ms: u64,
 }
@@ -62,47 +71,39 @@ impl Archive {
     /// # Errors
     /// `Store`.
     #[doc(hidden)]
-    pub async fn put_lineage(&self, lineage: &Lineage) -> Result<(), BackupError> {
-        let text =
-            serde_json::to_vec(&predecessors(lineage)).expect("numbers and text can be written as JSON");
+    pub async fn put_lineage(&self, lineage: &Lineage, confirmed_at_ms: u64) -> Result<(), BackupError> {
+        let stored = Stored { confirmed_at_ms, predecessors: predecessors(lineage) };
+        let text = serde_json::to_vec(&stored).expect("numbers and text can be written as JSON");
         self.place().put(LINEAGE, text).await
     }
 }
 
 impl Overview {
-    /// Describes all archives in a location.
-    ///
-    /// # Errors
-    /// `Store`.
-    pub async fn all(place: &Place) -> Result<Vec<Self>, BackupError> {
-        let mut all = Vec::new();
-        for archive in Archive::all(place).await? {
-            all.push(Self::read(&archive).await?);
-        }
-        Ok(all)
-    }
-
-    /// Describes one archive.
+    /// Describes an archive.
     ///
     /// # Errors
     /// `Store`.
     pub async fn read(archive: &Archive) -> Result<Self, BackupError> {
         let mut catalog = archive.survey().await?.catalog;
-        let newest_ms = catalog.newest.take().map_or(0, |(_, at_ms)| at_ms);
+        let (newest_index, newest_ms) = catalog.newest.take().unwrap_or_default();
+        let end = catalog.ranges().last().map(|range| range.to);
+        let archived = catalog.segments.iter().map(|it| it.end).max().unwrap_or_default();
+        let gap = end.filter(|end| end.index < newest_index.max(archived.index));
         let points =
             catalog.bases.iter().map(|base| base.point).chain(catalog.segments.iter().map(|it| it.end));
         let mut overview = Self {
             cluster_id: archive.cluster_id.clone(),
             key_id: archive.key_id.clone(),
             first_revision: catalog.bases.first().map_or(0, |base| base.point.revision),
-            end: catalog.ranges().last().map(|range| range.to),
+            end,
+            beyond_gap: gap.map(|end| end.revision.max(archived.revision)),
             alive_ms: points.map(|point| point.at_ms).fold(newest_ms, u64::max),
             ..Self::default()
         };
         // A corrupt object counts as absent. The node writes it again when it starts.
         match archive.place().get(LINEAGE).await?.and_then(|text| serde_json::from_slice(&text).ok()) {
-            Some(predecessors) => {
-                overview.is_confirmed = true;
+            Some(Stored { confirmed_at_ms, predecessors }) => {
+                overview.confirmed_at_ms = Some(confirmed_at_ms);
                 overview.set_predecessors(predecessors);
             }
             None => overview.origin = archive.trail_manifest().await?.map(|manifest| manifest.origin),
@@ -126,16 +127,16 @@ impl Overview {
     }
 
     /// True for a restored or recovered cluster without writes of its own that is not known to be confirmed, or whose predecessor
-    /// kept running.
+    /// kept running after that.
     pub fn is_test_copy(&self, all: &[Self]) -> bool {
         let fork = self.predecessors.last();
         let began_at = fork.map_or(self.first_revision, |fork| fork.resumed_at.max(fork.revision));
         let outlived = |fork: &Predecessor| {
-            all.iter().any(|it| it.cluster_id == fork.cluster_id && it.alive_ms > fork.at_ms)
+            all.iter().any(|it| it.cluster_id == fork.cluster_id && Some(it.alive_ms) > self.confirmed_at_ms)
         };
         self.registry() != self.cluster_id
             && self.end.is_none_or(|end| end.revision <= began_at)
-            && (!self.is_confirmed || fork.is_some_and(outlived))
+            && (self.confirmed_at_ms.is_none() || fork.is_some_and(outlived))
     }
 
     /// The current archive among the candidates, if any can be restored.
@@ -160,13 +161,15 @@ mod tests {
     use super::*;
 
     /// The object `lineage` as nodes write it. Later releases must be able to read it.
-    const STORED: &str = r#"[{"cluster_id":"a","revision":3,"resumed_at":1000,"at_ms":50}]"#;
+    const STORED: &str = r#"{"confirmed_at_ms":50,"predecessors":[{"cluster_id":"a","revision":3,"resumed_at":1000,"at_ms":30}]}"#;
 
     fn archive(cluster_id: &str, revision: u64, alive_ms: u64, is_confirmed: bool) -> Overview {
         let (cluster_id, end) = (cluster_id.to_owned(), Some(Point { revision, ..Point::default() }));
-        let mut overview = Overview { cluster_id, end, alive_ms, is_confirmed, ..Overview::default() };
+        let stored: Stored = serde_json::from_str(STORED).unwrap();
+        let confirmed_at_ms = is_confirmed.then_some(stored.confirmed_at_ms);
+        let mut overview = Overview { cluster_id, end, alive_ms, confirmed_at_ms, ..Overview::default() };
         if overview.cluster_id == "b" {
-            overview.set_predecessors(serde_json::from_str(STORED).unwrap());
+            overview.set_predecessors(stored.predecessors);
         }
         overview
     }

@@ -160,7 +160,7 @@ async fn later_archive_for_another_key_is_named_unless_it_belongs_to_another_reg
         (0..10).for_each(|_| register.grow());
         register.archive_base(&Archive::of(&place, cluster_id, &key), &key).await;
     }
-    Archive::of(&place, "foreign", &other).put_lineage(&Lineage::default()).await.unwrap();
+    Archive::of(&place, "foreign", &other).put_lineage(&Lineage::default(), 0).await.unwrap();
     let (_, unknown) = Source::find(&place, own, None).await.unwrap().later().await.unwrap();
     assert!(
         matches!(&unknown[..], [it] if it.contains("cluster later") && it.contains(&other.id())),
