@@ -80,14 +80,23 @@ pub async fn resolve_node_id(connect: &Connect, named: &str) -> Result<u64, Fail
 /// Returns a client for the given node, or for the configured endpoints if no node is given.
 ///
 /// # Errors
-/// When there is no such member.
+/// When there is no such member, or its address leads to another cluster.
 pub async fn at(connect: &Connect, named: Option<String>) -> Result<Client, Failure> {
     let Some(named) = named else { return connect.client() };
     let node_id = resolve_node_id(connect, &named).await?;
-    let mut members = read_status(connect, false).await?.nodes.into_iter().filter_map(|node| node.member);
+    let StatusResponse { cluster_id, nodes } = read_status(connect, false).await?;
+    let mut members = nodes.into_iter().filter_map(|node| node.member);
     let member = members.find(|member| member.node_id == node_id);
     let member = member.ok_or_else(|| Failure::Input(format!("node {node_id} is not a member")))?;
-    connect.client_of(&member.client_address, connect.timeout())
+    let client = connect.client_of(&member.client_address, connect.timeout())?;
+    // A test restore with a copied configuration advertises the address of a production node.
+    if client.status(true).await?.cluster_id != cluster_id {
+        return Err(Failure::Input(format!(
+            "{named} advertises {}, but the node there is not in cluster {cluster_id}. Nothing was changed",
+            member.client_address
+        )));
+    }
+    Ok(client)
 }
 
 /// Passes on the result of a call that takes peer addresses. If the call failed and one of the addresses is a client address,

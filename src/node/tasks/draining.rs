@@ -172,10 +172,10 @@ impl Replica {
         let begun = Instant::now();
         loop {
             let logs = match timeout(TIMEOUT, self.calls.drain(member)).await {
-                Ok(Ok(logs)) => logs,
-                failed => {
+                Ok(Ok(logs)) if !logs.is_empty() => logs,
+                outcome => {
                     return self
-                        .without_draining(member, request.force, failed.ok().and_then(Result::err))
+                        .without_draining(member, request.force, outcome.ok().map(|it| it.map(drop)))
                         .await;
                 }
             };
@@ -204,12 +204,13 @@ impl Replica {
         }
     }
 
-    /// Decides on the removal of a member that could not be drained. `failure` is `None` after a timeout.
+    /// Decides on the removal of a member that could not be drained. `response` is `None` after a timeout, and `Ok` if the
+    /// member has auditing turned off. It may still have a log from before.
     async fn without_draining(
         &self,
         member: &Member,
         force: bool,
-        failure: Option<Status>,
+        response: Option<Result<(), Status>>,
     ) -> Result<RemoveNodeResponse, Error> {
         let (Member { node_id, name, peer_address, .. }, me) = (member, self.calls.me());
         let address = me.addresses.of(*node_id).unwrap_or_else(|| peer_address.clone());
@@ -224,14 +225,17 @@ impl Replica {
         let size = copies.of_log(*node_id).map(|copy| copy.known).fold(signed, u64::max);
         let lost =
             copies.lacking(&[AuditLogExtent { node_id: *node_id, size, ..AuditLogExtent::default() }], 1);
-        if force || ((is_down || is_empty) && lost == 0) {
+        if force || ((is_down || is_empty || matches!(response, Some(Ok(())))) && lost == 0) {
             return Ok(RemoveNodeResponse { lost_audit_records: lost, ..RemoveNodeResponse::default() });
         }
-        let why = match failure {
+        let why = match response {
             _ if is_empty => "its data directory is empty; is its disk mounted?".to_owned(),
             _ if is_down => "it is not running".to_owned(),
-            Some(status) if status.code() == Code::Unimplemented => "it runs an earlier release".to_owned(),
-            Some(status) => status.message().to_owned(),
+            Some(Ok(())) => "its setting `audit.enabled` is false".to_owned(),
+            Some(Err(status)) if status.code() == Code::Unimplemented => {
+                "it runs an earlier release".to_owned()
+            }
+            Some(Err(status)) => status.message().to_owned(),
             None => "it does not respond".to_owned(),
         };
         Err(Error::ClusterState(format!(

@@ -28,7 +28,16 @@ impl Site {
         let (spare, _) = self.restore(&self.backed_up().await, "");
         let voter = self.choose(Role::Central);
         self.restart(voter).await;
+        self.configure(spare, |config| {
+            config.client_advertise = Some(self.fleet.nodes[voter].client_address());
+        });
         self.restart(spare).await;
+        let (code, _, error) =
+            self.attempt(&format!("cluster digest n{spare} -e {}", self.fleet.nodes[spare].client_address()));
+        assert!(
+            code == 2 && error.contains("is not in cluster"),
+            "a command for the copy reached production: {error}"
+        );
         until(async || {
             self.status(spare)
                 .await

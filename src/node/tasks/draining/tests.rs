@@ -86,13 +86,18 @@ async fn silent_node_needs_force_and_a_stopped_one_is_not_called_drained() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_that_restarted_without_its_disk_is_not_called_drained() {
-    let mut cluster = with_province().await;
-    cluster.nodes[1].stop().await;
-    cluster.configs[1].data_dir.set_file_name("unmounted");
-    cluster.start_again(1).await;
-    assert!(!remove(&cluster.nodes[0], PROVINCE, false).await.unwrap().drained);
-    cluster.stop().await;
+async fn node_that_restarted_without_its_log_is_not_called_drained() {
+    for has_disk in [false, true] {
+        let mut cluster = with_province().await;
+        cluster.nodes[1].stop().await;
+        match has_disk {
+            true => cluster.configs[1].audit.enabled = false,
+            false => cluster.configs[1].data_dir.set_file_name("unmounted"),
+        }
+        cluster.start_again(1).await;
+        assert!(!remove(&cluster.nodes[0], PROVINCE, false).await.unwrap().drained);
+        cluster.stop().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
