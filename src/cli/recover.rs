@@ -39,6 +39,9 @@ pub enum Command {
         /// Location of a backup to compare: a directory, or s3://BUCKET/PREFIX. It needs no key, and can be repeated
         #[arg(long, value_name = "LOCATION")]
         backup: Vec<String>,
+        /// Also use nodes of a cluster that was never confirmed, after a second failure during a real recovery or restore
+        #[arg(long)]
+        include_unconfirmed: bool,
     },
     /// Make a stopped node the first and only voter of a new cluster, with all its data
     ///
@@ -89,7 +92,9 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
                 ),
             }
         }
-        Command::Plan { nodes, backup } => plan::run(&nodes, &backup, output).await,
+        Command::Plan { nodes, backup, include_unconfirmed } => {
+            plan::run(&nodes, &backup, include_unconfirmed, output).await
+        }
         Command::Apply { folder, yes } => apply(&folder, yes, output).await,
         Command::Join { folder, peer } => join(&folder, &peer, output).await,
         Command::Confirm { connect, yes } => confirm(&connect, yes, output).await,

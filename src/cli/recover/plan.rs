@@ -13,6 +13,9 @@ use super::nodes::{Nodes, Report, several};
 use super::sources::{self, Source, UNCONFIRMED};
 use crate::backup::failure;
 
+const SET_ASIDE: &str = "AN UNCONFIRMED NODE IS NOT USED, because it may be a test. If it belongs to a real recovery or restore, it may have \
+    the newest data: keep its data directory, and run this again with --include-unconfirmed.\n\n";
+
 const NO_BACKUP: &str = "NO BACKUP WAS EXAMINED. It may have later writes than these nodes: if there is one, run this again with --backup LOCATION.\n\n";
 
 /// The path of a node's configuration in the packages.
@@ -32,11 +35,17 @@ struct Step {
 ///
 /// # Errors
 /// If a source cannot be read or none is usable, and if no recovery is needed.
-pub async fn run(nodes: &Nodes, locations: &[String], output: &Output) -> Result<ExitCode, Failure> {
+pub async fn run(
+    nodes: &Nodes,
+    locations: &[String],
+    include_unconfirmed: bool,
+    output: &Output,
+) -> Result<ExitCode, Failure> {
     let reports = if nodes.is_empty() && !locations.is_empty() { Vec::new() } else { nodes.read().await? };
-    let mut all: Vec<Source> = reports.iter().map(Source::node).collect();
+    let mut all: Vec<Source> = reports.iter().map(|it| Source::node(it, include_unconfirmed)).collect();
     let backup = add_backups(&mut all, locations).await?;
     let found = candidates(&reports, &mut all);
+    let set_aside = if all.iter().any(|it| it.excluded == Some(UNCONFIRMED)) { SET_ASIDE } else { "" };
     let print = |chosen: &Source, value: Value, text: String| {
         let sources: Vec<_> = all.iter().map(|it| it.json(&all)).collect();
         let choice =
@@ -44,7 +53,7 @@ pub async fn run(nodes: &Nodes, locations: &[String], output: &Output) -> Result
         let (table, warning) = (sources::text(&all), if locations.is_empty() { NO_BACKUP } else { "" });
         output.result(
             || joined(value, choice),
-            || format!("{table}\n\n{warning}Recommended: {}.\n\n{text}", chosen.label()),
+            || format!("{table}\n\n{set_aside}{warning}Recommended: {}.\n\n{text}", chosen.label()),
         )
     };
     let restore = |(backup, key_id): &(Source, String)| {
@@ -76,8 +85,7 @@ pub async fn run(nodes: &Nodes, locations: &[String], output: &Output) -> Result
         }
         (Err(refused @ NoPlan::MajorityIsHere { .. }), _) => Err(Failure::Negative(refused.to_string())),
         (Err(NoPlan::Nothing), None) => Err(Failure::Negative(format!(
-            "no source can be recommended. Examine other nodes and backups, or start an unconfirmed node to finish its restore or \
-             recovery. Nothing was changed\n{}",
+            "no source can be recommended. Examine other nodes and backups. Nothing was changed\n\n{set_aside}{}",
             sources::text(&all)
         ))),
         (Err(refused), _) => Err(Failure::input(refused)),

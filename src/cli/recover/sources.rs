@@ -23,6 +23,8 @@ pub struct Source {
     pub registry: String,
     /// The earlier clusters, each with the last revision that was kept of it.
     inherited: BTreeMap<String, u64>,
+    /// When its cluster began; `None` for the first one of a registry.
+    began_ms: Option<u64>,
     /// The index of the last log entry.
     index: u64,
     pub revision: u64,
@@ -42,8 +44,9 @@ pub struct Source {
 pub const UNCONFIRMED: &str = "an unconfirmed restore or recovery";
 
 impl Source {
-    pub fn node(Report { node, log_end, audit_logs }: &Report) -> Self {
-        let unconfirmed = log_end.filter(|end| end.awaits_confirmation).map(|_| UNCONFIRMED);
+    pub fn node(Report { node, log_end, audit_logs }: &Report, include_unconfirmed: bool) -> Self {
+        let unconfirmed =
+            log_end.filter(|end| end.awaits_confirmation && !include_unconfirmed).map(|_| UNCONFIRMED);
         Self {
             name: node.name.clone(),
             is_backup: false,
@@ -54,6 +57,7 @@ impl Source {
                 .iter()
                 .map(|fork| (fork.cluster_id.clone(), fork.revision.unwrap_or(0)))
                 .collect(),
+            began_ms: node.lineage.last().map(|fork| fork.at_ms),
             index: node.last.map_or(0, |last| last.index),
             revision: log_end.map_or(node.revision, |end| end.revision),
             last_write_ms: log_end.map(|end| end.last_write_ms),
@@ -78,6 +82,7 @@ impl Source {
                 .iter()
                 .map(|fork| (fork.cluster_id.clone(), fork.revision))
                 .collect(),
+            began_ms: archive.predecessors.last().map(|fork| fork.at_ms),
             index: end.index,
             revision: end.revision,
             last_write_ms: archive.end.map(|end| end.at_ms),
@@ -146,7 +151,10 @@ impl Source {
         if let count @ 1.. = self.discarded_changes(all) {
             discards.push(format!("{} changes to records", grouped(count)));
         }
-        if usable().any(|it| it.is_newer_than(self)) {
+        // A change of access has no revision, so any entry that this source lacks may be one.
+        let ran_on =
+            |it: &Self| self.inherited.contains_key(&it.cluster_id) && it.last_write_ms > self.began_ms;
+        if all.iter().any(|it| it.is_newer_than(self) || ran_on(it)) {
             discards.push("any later change of access".to_owned());
         }
         if self.beyond_gap.is_some() {
@@ -254,11 +262,16 @@ mod tests {
 
     #[test]
     fn each_choice_names_what_the_others_have_beyond_it() {
-        let restored = Source { inherited: [("a".to_owned(), 40)].into(), ..source("b", 1005, 99) };
+        let restored =
+            Source { inherited: [("a".to_owned(), 40)].into(), began_ms: Some(95), ..source("b", 1005, 99) };
         let all = [source("a", 3, 10), source("a", 43, 90), restored];
         assert_eq!(all.each_ref().map(|it| it.discarded_changes(&all)), [40, 0, 3]);
         assert_eq!(all[1].discards(&all), ["all writes of cluster b", "any later change of access"]);
         assert_eq!(all[2].discards(&all), ["3 changes to records"]);
+        let unconfirmed = Source { excluded: Some(UNCONFIRMED), ..all[2].clone() };
+        for (own, other) in [(&all[2], source("a", 40, 96)), (&all[1], unconfirmed)] {
+            assert_eq!(own.discards(&[own.clone(), other]), ["any later change of access"]);
+        }
 
         let backup = Source { is_backup: true, beyond_gap: Some(45), ..source("a", 43, 90) };
         let all = [Source { audit_logs: [(1, 5)].into(), ..source("a", 43, 90) }, backup];

@@ -332,11 +332,12 @@ impl Source {
                 continue;
             }
             let other = Self::new(&self.place, archive, &self.key);
-            match other.end_if_later(origin, own_end).await {
+            let fork = own_lineage.forks.iter().find(|fork| fork.cluster_id == cluster_id && fork.at_ms > 0);
+            match other.end_if_later(origin, own_end, fork.map(|fork| fork.at_ms)).await {
                 Ok(Some(end)) => later.push((end, other)),
                 Ok(None) => {}
                 Err(why) => {
-                    unknown.push(format!("the backup of cluster {cluster_id} cannot be opened: {why}"));
+                    unknown.push(format!("the backup of cluster {cluster_id} was not searched: {why}"));
                 }
             }
         }
@@ -345,10 +346,21 @@ impl Source {
     }
 
     /// The time at which this archive ends, if it belongs to the registry `origin` and ends after `after_ms`. Fails if it may do so,
-    /// but cannot be opened.
-    async fn end_if_later(&self, origin: &str, after_ms: u64) -> Result<Option<u64>, BackupError> {
-        let Overview { cluster_id, key_id, origin: stated, alive_ms, .. } =
+    /// but cannot be opened. Also fails for a predecessor that has writes from after `replaced_ms`, which cannot be ordered against
+    /// those of its successor.
+    async fn end_if_later(
+        &self,
+        origin: &str,
+        after_ms: u64,
+        replaced_ms: Option<u64>,
+    ) -> Result<Option<u64>, BackupError> {
+        let Overview { cluster_id, key_id, origin: stated, alive_ms, end, .. } =
             Overview::read(&self.archive).await?;
+        if alive_ms <= after_ms
+            && end.zip(replaced_ms).is_some_and(|(end, replaced_ms)| end.at_ms > replaced_ms)
+        {
+            return Err(BackupError::Input("that cluster accepted writes after it was replaced".to_owned()));
+        }
         if alive_ms <= after_ms || stated.is_some_and(|stated| stated != origin) {
             return Ok(None);
         }

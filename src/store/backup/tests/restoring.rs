@@ -169,6 +169,26 @@ async fn later_archive_for_another_key_is_named_unless_it_belongs_to_another_reg
 }
 
 #[tokio::test]
+async fn predecessor_that_wrote_after_its_replacement_is_named() {
+    for (at_ms, warnings) in [(1, 1), (u64::MAX, 0)] {
+        let (folder, place, key) = (tempfile::tempdir().unwrap(), in_memory(), key());
+        let (mut register, public) = (Register::open(folder.path(), 5), key.public());
+        (0..10).for_each(|_| register.grow());
+        register.archive_base(&Archive::of(&place, "old", &public), &public).await;
+        (0..10).for_each(|_| register.grow());
+        let forks =
+            vec![dancu_proto::store::Fork { cluster_id: "old".to_owned(), at_ms, ..Default::default() }];
+        let snapshot = register.state.freeze().unwrap().finish().unwrap();
+        Archive::of(&place, CLUSTER, &public)
+            .write_base(&public, &Lineage { forks }, &snapshot, |_, _| ())
+            .await
+            .unwrap();
+        let (_, unknown) = Source::find(&place, key, Some(CLUSTER)).await.unwrap().later().await.unwrap();
+        assert_eq!(unknown.len(), warnings, "{unknown:?}");
+    }
+}
+
+#[tokio::test]
 async fn key_of_another_backup_and_a_missing_folder_are_refused() {
     let folder = tempfile::tempdir().unwrap();
     let (place, key) = (Place::open(folder.path().to_str().unwrap()).unwrap(), key());
