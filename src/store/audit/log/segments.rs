@@ -35,6 +35,9 @@ use crate::storage::error::StorageError;
 /// The sparse in-memory index holds the offset of one in this many records.
 const STRIDE: u64 = 256;
 
+/// The number of newest segments that keep their index when a segment is added. Readers rebuild that of an older one.
+const INDEXED_SEGMENTS: usize = 64;
+
 /// The file name of the segment that starts at position `first`.
 pub fn name(first: u64) -> String {
     format!("{first:020}.log")
@@ -232,7 +235,14 @@ impl Segments {
 
     /// Adds a file at the end.
     pub fn add(&self, segment: Arc<Segment>) {
-        self.files.write().push(segment);
+        let mut files = self.files.write();
+        files.push(segment);
+        for old in files.iter().rev().skip(INDEXED_SEGMENTS) {
+            // A reader may hold the lock while it waits for the disk. That segment is cleared the next time.
+            if let Some(mut offsets) = old.offsets.try_lock() {
+                *offsets = Vec::new();
+            }
+        }
     }
 
     /// The files, in order.
@@ -295,5 +305,22 @@ impl Segments {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn offset_index_is_bounded_even_if_old_segments_are_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let segments = Segments::new(Vec::new(), Tree::open(folder.path()).unwrap(), 0);
+        for first in 0..3 * INDEXED_SEGMENTS as u64 {
+            segments.files().iter().for_each(|file| file.note(file.first, 0));
+            segments.add(Arc::new(Segment::new(folder.path(), first)));
+        }
+        let indexed = segments.files().iter().filter(|file| file.offsets.lock().capacity() > 0).count();
+        assert_eq!(indexed, INDEXED_SEGMENTS - 1);
     }
 }
