@@ -1,16 +1,18 @@
 //! Runs background work, such as snapshots, backups, change feeds and statistics, so that client calls always take priority.
 //!
 //! - Background work runs on its own threads, at a lower priority than the threads that serve calls.
-//! - It proceeds in short steps. While calls are in flight, it pauses after each step for up to nine times the CPU time that the
-//!   step used. Time that the step spent waiting for a disk or a CPU does not lengthen the pause. No lock may be held during a
-//!   pause. See [`Pace`].
-//! - Urgent work never pauses. Archiving new log entries to the backup is urgent, because it has a deadline. Sending a snapshot
-//!   to a voter can be urgent too, because writes may be blocked until the voter has received it. See [`Pace::urgent`].
+//! - It proceeds in short steps. While the node is serving calls, all tasks together get a twentieth of its CPUs, or a tenth of one
+//!   CPU if that is more: each step is charged to one budget, and its task pauses until the budget has recovered. Time spent waiting
+//!   for a disk or a CPU is not charged. No lock may be held during a pause. See [`Pace`].
+//! - Urgent work is charged too, but never pauses. Archiving new log entries to the backup is urgent, because it has a deadline.
+//!   Sending a snapshot to a voter can be urgent too, because writes may be blocked until then. See [`Pace::urgent`].
 //! - Background work syncs its files after every megabyte, because an fsync on behalf of a client call has to wait for all data
 //!   that was written to the disk before it. See [`SYNC_EVERY`].
 
 use parking_lot::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::num::NonZero;
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
 
@@ -32,22 +34,31 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum number of bytes that background work writes to a file between two syncs.
 pub const SYNC_EVERY: usize = 1 << 20;
 
-/// The length of the pause after a step, as a multiple of the time that the step took.
-const PAUSE_FACTOR: u32 = 9;
+/// A task keeps the budget divided by this number, even if urgent work takes all of it.
+const MIN_SHARE_DIVISOR: u32 = 4;
+
+/// A node counts as busy for this long after a call. Clients that move in lockstep leave gaps of a few milliseconds.
+const BUSY_AFTER_CALL: Duration = Duration::from_millis(10);
 
 /// The longest pause. Streams that share a [`Pace`] must still send a message every second.
 const MAX_PAUSE: Duration = Duration::from_millis(750);
 
-/// The minimum accumulated work before a pause. A shorter pause would be below the resolution of the system's timers.
-const MIN_WORK_BEFORE_PAUSE: Duration = Duration::from_millis(2);
+/// Shorter steps are charged together, because their pauses would be below the resolution of the system's timers.
+const MIN_CHARGE: Duration = Duration::from_millis(1);
 
 /// How often paused work checks whether calls are still in flight.
-const POLL_INTERVAL: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(3);
 
 static THREADS: Mutex<Option<Runtime>> = Mutex::new(None);
 
 /// The number of [`Caller`]s.
 static CALLERS: AtomicUsize = AtomicUsize::new(0);
+
+/// True if a [`Caller`] has left since background work last checked.
+static HAD_CALLER: AtomicBool = AtomicBool::new(false);
+
+static BUDGET: LazyLock<Mutex<Budget>> =
+    LazyLock::new(|| Mutex::new(Budget::new(thread::available_parallelism().map_or(1, NonZero::get))));
 
 /// Returns the runtime for background work. Its tasks, their connections and their [`blocking`] work run on the background
 /// threads. On a single-threaded runtime this returns that runtime instead, so that a paused or simulated clock applies to
@@ -106,7 +117,41 @@ impl Caller {
 
 impl Drop for Caller {
     fn drop(&mut self) {
+        HAD_CALLER.store(true, Ordering::Relaxed);
         CALLERS.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// The CPU time of all background work, as a leaky bucket.
+struct Budget {
+    /// The number of CPUs that background work may use on a busy node.
+    cpus: f64,
+    /// The time at which the work so far will have been paid for.
+    paid_at: Option<Instant>,
+    busy_until: Option<Instant>,
+}
+
+impl Budget {
+    fn new(cpus: usize) -> Self {
+        Self { cpus: (cpus as f64 / 20.0).max(0.1), paid_at: None, busy_until: None }
+    }
+
+    /// Charges work that has just ended, and returns the time at which its task may continue.
+    fn charge(&mut self, work: Duration, now: Instant) -> Instant {
+        let (cost, begun) = (work.div_f64(self.cpus), now.checked_sub(work).unwrap_or(now));
+        let paid_at = (self.paid_at.unwrap_or(begun).max(begun) + cost).min(now + MAX_PAUSE);
+        self.paid_at = Some(paid_at);
+        paid_at.min(begun + cost * MIN_SHARE_DIVISOR)
+    }
+
+    /// Whether the node is serving calls. If it is not, the work so far was free.
+    fn is_busy(&mut self, now: Instant) -> bool {
+        if HAD_CALLER.swap(false, Ordering::Relaxed) || CALLERS.load(Ordering::Relaxed) > 0 {
+            self.busy_until = Some(now + BUSY_AFTER_CALL);
+        }
+        let is_busy = self.busy_until.is_some_and(|until| now < until);
+        self.paid_at = self.paid_at.filter(|_| is_busy);
+        is_busy
     }
 }
 
@@ -114,9 +159,9 @@ impl Drop for Caller {
 #[derive(Clone, Debug, Default)]
 pub struct Pace {
     is_urgent: bool,
-    /// The work time accumulated since the last pause was scheduled.
+    /// The work that has not been charged yet.
     worked: Duration,
-    /// When the current pause ends. It ends earlier if no calls are in flight.
+    /// When the current pause ends. It ends earlier if the node becomes idle.
     rests_until: Option<Instant>,
 }
 
@@ -140,18 +185,16 @@ impl Pace {
         done
     }
 
-    /// Accounts for the time of a step. A task that shares this pace may work during a pause, which extends the pause.
+    /// Charges the time of a step. A task that shares this pace may work during a pause, which extends the pause.
     fn add(&mut self, took: Duration) {
         self.worked += took;
-        if self.worked >= MIN_WORK_BEFORE_PAUSE && !self.is_urgent {
-            let now = Instant::now();
-            let from = self.rests_until.filter(|_| self.rests()).unwrap_or(now);
-            self.rests_until =
-                Some((from + std::mem::take(&mut self.worked) * PAUSE_FACTOR).min(now + MAX_PAUSE));
+        if self.worked >= MIN_CHARGE {
+            let until = BUDGET.lock().charge(std::mem::take(&mut self.worked), Instant::now());
+            self.rests_until = self.rests_until.max(Some(until)).filter(|_| !self.is_urgent);
         }
     }
 
-    /// Waits until the pause that is due for earlier steps has ended, or until no calls are in flight.
+    /// Waits until the pause that is due for earlier steps has ended, or until the node is idle.
     pub async fn rest(&self) {
         while self.rests() {
             sleep(POLL_INTERVAL).await;
@@ -166,7 +209,8 @@ impl Pace {
     }
 
     fn rests(&self) -> bool {
-        self.rests_until.is_some_and(|end| CALLERS.load(Ordering::Relaxed) > 0 && Instant::now() < end)
+        let now = Instant::now();
+        self.rests_until.is_some_and(|end| now < end && BUDGET.lock().is_busy(now))
     }
 }
 
@@ -188,42 +232,62 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn background_work_rests_only_while_callers_wait_and_never_for_long() {
+        *BUDGET.lock() = Budget::new(2);
         let piece = Duration::from_millis(10);
         assert_eq!(rest_after(piece).await, Duration::ZERO, "nobody waits");
         let caller = Caller::waits();
         let rested = rest_after(piece).await;
-        assert!(
-            (PAUSE_FACTOR * piece..=PAUSE_FACTOR * piece + 2 * POLL_INTERVAL).contains(&rested),
-            "{rested:?}"
-        );
-        assert_eq!(rest_after(MIN_WORK_BEFORE_PAUSE / 2).await, Duration::ZERO, "it earned no rest yet");
-
-        assert!(rest_after(MAX_PAUSE).await <= MAX_PAUSE + 2 * POLL_INTERVAL);
+        assert!(rested.abs_diff(9 * piece) <= POLL_INTERVAL, "{rested:?}");
+        assert!(rest_after(MAX_PAUSE).await <= MAX_PAUSE + POLL_INTERVAL);
 
         let resting = tokio::spawn(rest_after(piece));
-        sleep(piece).await;
         drop(caller);
+        for _ in 0..10 {
+            sleep(piece / 2).await;
+            drop(Caller::waits());
+        }
         let rested = resting.await.unwrap();
         assert!(
-            (piece..=piece + 2 * POLL_INTERVAL).contains(&rested),
-            "it goes on with the last answer: {rested:?}"
+            (5 * piece..=7 * piece).contains(&rested),
+            "only the last response ends the pause: {rested:?}"
         );
     }
 
+    /// The CPUs that each task gets in ten busy seconds. An urgent task takes a fifth of a CPU.
+    fn shares(cpus: usize, tasks: usize, with_urgent: bool) -> Vec<f64> {
+        let (mut budget, begun, step) = (Budget::new(cpus), Instant::now(), Duration::from_millis(1));
+        let mut tasks = vec![(begun, 0.0); tasks];
+        for tick in 0..10_000 {
+            let now = begun + tick * step;
+            for (until, share) in tasks.iter_mut().filter(|(until, _)| *until <= now) {
+                (*until, *share) = (budget.charge(step, now + step), *share + 1e-4);
+            }
+            if with_urgent {
+                budget.charge(step / 5, now);
+            }
+        }
+        tasks.into_iter().map(|(_, share)| share).collect()
+    }
+
     #[test]
-    fn short_pieces_earn_a_rest_together() {
-        let mut pace = Pace::default();
-        pace.add(MIN_WORK_BEFORE_PAUSE / 2);
-        assert!(pace.rests_until.is_none());
-        pace.add(MIN_WORK_BEFORE_PAUSE / 2);
-        assert!(pace.rests_until.is_some() && pace.worked.is_zero());
+    fn tasks_share_one_budget_and_none_starves() {
+        for (cpus, tasks, with_urgent, each) in [
+            (1, 1, false, 0.1),
+            (2, 2, false, 0.05),
+            (2, 4, false, 0.025),
+            (10, 2, false, 0.25),
+            (2, 1, true, 0.025),
+        ] {
+            let found = shares(cpus, tasks, with_urgent);
+            assert!(found.iter().all(|share| (share / each - 1.0).abs() < 0.05), "{found:?} of {cpus} CPUs");
+        }
     }
 
     #[test]
     fn waiting_is_not_work() {
         let mut pace = Pace::default();
         // Simulates a slow disk.
-        pace.piece(|| thread::park_timeout(10 * MIN_WORK_BEFORE_PAUSE));
+        pace.piece(|| thread::park_timeout(Duration::from_millis(20)));
         assert!(pace.rests_until.is_none());
     }
 

@@ -500,19 +500,20 @@ async fn write_entries(
 /// Uploads a file and verifies its checksum again, because hours may have passed since its [`digest`] was computed.
 async fn write_file(upload: &mut Upload, listed: &BaseFile) -> Result<(), BackupError> {
     let mut file = listed.disk.open(&listed.path).map_err(StorageError::io("open", &listed.path))?;
-    let mut crc = crc32fast::Hasher::new();
+    let (mut crc, mut pace) = (crc32fast::Hasher::new(), Pace::default());
     loop {
+        pace.rest().await;
         let path = listed.path.clone();
         let read = machine::blocking(move || {
             let mut piece = Vec::with_capacity(READ_BYTES);
-            let read = file.by_ref().take(READ_BYTES as u64).read_to_end(&mut piece);
-            read.map(|_| (file, piece)).map_err(StorageError::io("read", &path))
+            let read = pace.piece(|| file.by_ref().take(READ_BYTES as u64).read_to_end(&mut piece));
+            read.map(|_| (file, pace, piece)).map_err(StorageError::io("read", &path))
         });
-        let (back, piece) = read.await??;
+        let piece;
+        (file, pace, piece) = read.await??;
         if piece.is_empty() {
             return if crc.finalize() == listed.crc32 { Ok(()) } else { Err(changed(&listed.path).into()) };
         }
-        file = back;
         crc.update(&piece);
         upload.write(&piece).await?;
     }

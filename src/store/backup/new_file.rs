@@ -50,7 +50,7 @@ impl NewFile {
                 own_pace.rest_blocking();
                 own_pace.piece(|| file.file().write_all(piece))?;
                 if !own_pace.is_urgent() {
-                    file.file().sync_data()?;
+                    own_pace.piece(|| file.file().sync_data())?;
                 }
             }
             io::Result::Ok((file, own_pace))

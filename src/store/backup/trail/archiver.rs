@@ -169,7 +169,9 @@ impl<L: Logs> Round<'_, L> {
         let key = registered.unwrap_or_else(|| self.archived.public_key.clone());
         let (owner, held, first) = (self.owner.clone(), self.archived.tree.clone(), excerpt.first);
         let verifying = machine::blocking(move || {
-            excerpt::verify(&excerpt, &owner, &key, &held).map(|verified| (verified, excerpt.encode_to_vec()))
+            Pace::urgent()
+                .piece(|| excerpt::verify(&excerpt, &owner, &key, &held))
+                .map(|verified| (verified, excerpt.encode_to_vec()))
         });
         let (verified, content) = verifying.await?.map_err(|bad| self.unusable(&bad.to_string()))?;
         let excerpt::Verified { tree, signed, public_key, from_ms, until_ms } = verified;
