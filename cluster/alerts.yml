@@ -51,6 +51,7 @@ groups:
             and dancu_backup_incomplete and dancu_backup_newest_seconds and dancu_backup_nodes and dancu_clock_seconds
             and dancu_decisions_differ_total and dancu_disk_free_bytes and dancu_disk_size_bytes and dancu_is_leader
             and dancu_leader_changes_total and dancu_nodes_left_behind_total and dancu_overloaded_total
+            and dancu_projection_mismatches_total
             and dancu_process_cpu_seconds_total and dancu_ready and dancu_recovery_unconfirmed and dancu_staleness_bound_seconds
             and on (job, instance) dancu_authority_expires_seconds
             and on (job, instance) dancu_certificate_expires_seconds
@@ -139,6 +140,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} decided a write differently from the leader"
           description: Compare `dancu cluster status` on all nodes. If one differs, remove it, empty its folder and add it again.
+
+      # The node has fallen back to the records on disk, but some of its earlier verdicts may have been wrong.
+      - alert: DancuProjectionDiffers
+        expr: dancu_projection_mismatches_total > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} found a difference between its memory and a record"
+          description: Test the machine's memory, restart the node, and report the incident with a support bundle.
 
       # Each election interrupts writes for about a second. Frequent ones have a cause, such as a slow disk, network or machine.
       - alert: DancuLeaderChanges

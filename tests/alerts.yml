@@ -75,6 +75,7 @@ tests:
       - {series: 'dancu_nodes_left_behind_total{job="dancu",instance="a"}', values: '0+1x70 stale'}
       - {series: 'dancu_feed_behind_revisions{job="dancu",instance="a",feed="tax"}', values: '200000x70 stale'}
       - {series: 'dancu_overloaded_total{job="dancu",instance="a"}', values: '0+100x70 stale'}
+      - {series: 'dancu_projection_mismatches_total{job="dancu",instance="a"}', values: '1x70 stale'}
       - {series: 'dancu_grpc_requests_total{job="dancu",instance="a",code="OK"}', values: '0+1000x70 stale'}
       - {series: 'dancu_clock_seconds{job="dancu",instance="a"}', values: '7+60x70 stale'}
     promql_expr_test:
@@ -108,6 +109,7 @@ tests:
           - {labels: '{alertname="DancuNodeStale"}', value: 1}
           - {labels: '{alertname="DancuNothingCommitted"}', value: 1}
           - {labels: '{alertname="DancuOverloaded"}', value: 1}
+          - {labels: '{alertname="DancuProjectionDiffers"}', value: 1}
           - {labels: '{alertname="DancuRevocationListStale"}', value: 1}
       # Facts that outlast the node are still reported. The other alerts give way to those about its absence.
       - expr: count by (alertname) (ALERTS{alertstate="firing",alertname!="DancuMetricsMissing"})

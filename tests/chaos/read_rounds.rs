@@ -33,7 +33,8 @@ impl ReadRounds {
             tasks.spawn(async move {
                 let mut before = [0; 2];
                 loop {
-                    let found = tokio::task::spawn_blocking(move || scrape(address).ok()).await.unwrap();
+                    let found =
+                        tokio::task::spawn_blocking(move || scrape(address, METRICS).ok()).await.unwrap();
                     if let Some(now) = found {
                         rounds.add(before, now);
                         before = now;
@@ -60,14 +61,14 @@ impl ReadRounds {
     }
 }
 
-/// Scrapes a node's counters.
-fn scrape(address: SocketAddr) -> std::io::Result<[u64; 2]> {
+/// Scrapes some of a node's metrics. Each name ends with a space.
+pub fn scrape<const N: usize>(address: SocketAddr, metrics: [&str; N]) -> std::io::Result<[u64; N]> {
     let mut stream = TcpStream::connect_timeout(&address, LIMIT)?;
     stream.set_read_timeout(Some(LIMIT))?;
     write!(stream, "GET /metrics HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n")?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer)?;
     let value = |metric| answer.lines().find_map(|line| line.strip_prefix(metric)?.trim().parse().ok());
-    let [votes, logs] = METRICS.map(value);
-    votes.zip(logs).map(|(votes, logs)| [votes, logs]).ok_or_else(|| std::io::Error::other("no such metrics"))
+    let values: Vec<u64> = metrics.into_iter().filter_map(value).collect();
+    values.try_into().map_err(|_| std::io::Error::other("no such metrics"))
 }

@@ -6,6 +6,7 @@
 
 use std::collections::HashSet;
 use std::fs;
+use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -17,6 +18,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::task::JoinSet;
 
+use super::read_rounds::scrape;
 use super::watch::Watch;
 
 const EVERY: Duration = Duration::from_secs(2);
@@ -26,17 +28,28 @@ const SHORTEST: f64 = 240.0;
 /// The measured resources: name, unit, and the growth per hour that counts as a leak. Lag has no such limit, because
 /// the final comparison of all nodes requires it to be zero.
 ///
-/// RocksDB's block cache and memtables are full long before the checked period begins, so the remaining memory growth is
-/// allocator noise. On disk, old versions and request ids expire (see `Lab::build`), so the size of the registry is steady except
+/// Caches and memtables are bounded, but refill long after a restart, so the strict limit for memory applies to what is allocated
+/// besides them. On disk, old versions and request ids expire (see `Lab::build`), so the size of the registry is steady except
 /// for one new record per 450 calls. The audit records of reads and writes are kept, and the limit for the disk allows for them.
-const KINDS: [(&str, &str, f64); 4] = [
+const KINDS: [(&str, &str, f64); 5] = [
     ("memory", "MiB", 96.0),
+    ("memory besides caches", "MiB", 24.0),
     ("descriptors", "", 60.0),
     ("disk", "MiB", 600.0),
     ("behind the leader", "entries", f64::INFINITY),
 ];
 /// Growth that never counts as a leak, whatever its rate.
-const NOISE: [f64; 4] = [24.0, 16.0, 96.0, f64::INFINITY];
+const NOISE: [f64; 5] = [24.0, 12.0, 16.0, 96.0, f64::INFINITY];
+
+/// All allocated memory, and then its bounded parts.
+const MEMORY: [&str; 6] = [
+    "dancu_allocator_allocated_bytes ",
+    "dancu_block_cache_bytes ",
+    "dancu_row_cache_bytes ",
+    "dancu_memtable_bytes ",
+    "dancu_projection_bytes ",
+    "dancu_log_memory_bytes ",
+];
 
 /// A sample of one node: seconds since the beginning, process id, and the value of each resource.
 type Sample = (f64, u32, [f64; KINDS.len()]);
@@ -67,6 +80,7 @@ struct Place {
     config_file: PathBuf,
     data: PathBuf,
     log: PathBuf,
+    http: Option<SocketAddr>,
 }
 
 impl Resources {
@@ -75,6 +89,7 @@ impl Resources {
         let place = |node: &dancu::cli::lab::fleet::Process| Place {
             config_file: node.config_file().to_owned(),
             data: node.config().data_dir.clone(),
+            http: node.config().http_listen,
             log: node.log_file().to_owned(),
         };
         let places: Arc<[Place]> = cluster.fleet.nodes.iter().map(place).collect();
@@ -141,17 +156,19 @@ fn last_process_samples(samples: &[Sample], from: f64) -> &[Sample] {
 }
 
 impl Place {
-    /// One sample; `None` if no process runs.
+    /// One sample; `None` if no process runs, or if it does not respond.
     fn look(&self, at: f64, behind: f64) -> Option<Sample> {
         let pid = self.pid()?;
         let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
         // Anonymous memory only: the system can reclaim mapped files.
         let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
         let memory: f64 = line.split_whitespace().next()?.parse().ok()?;
+        let [allocated, bounded @ ..] = scrape(self.http?, MEMORY).ok()?;
+        let rest = (allocated as f64 - bounded.iter().sum::<u64>() as f64) / f64::from(1 << 20);
         let descriptors = count(fs::read_dir(format!("/proc/{pid}/fd")).ok()?.count());
         let mut seen = HashSet::new();
         let disk = used(&self.data, &mut seen) + used(&self.log, &mut seen);
-        Some((at, pid, [memory / 1024.0, descriptors, disk / f64::from(1 << 20), behind]))
+        Some((at, pid, [memory / 1024.0, rest, descriptors, disk / f64::from(1 << 20), behind]))
     }
 
     /// Finds the process that runs with the node's configuration.

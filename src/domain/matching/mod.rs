@@ -57,6 +57,7 @@ mod spellings;
 mod tests;
 
 use dancu_messages::api;
+use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{
     Attribute, AttributeVerdict, Claim, MatchStrength, PartialDate, Person, PersonField, Verdict,
 };
@@ -111,6 +112,12 @@ pub type Weakest<'a> = &'a dyn Fn(Attribute) -> MatchStrength;
 pub fn fields_of<'a>(claims: impl IntoIterator<Item = &'a Claim>) -> Fields {
     let held = claims.into_iter().flat_map(|claim| held_in(claim.attribute()));
     held.fold(Fields::IDENTITY, |all, field| all.with(*field))
+}
+
+/// Whether the verdict on a claim depends on the house and street of an address in the record.
+#[doc(hidden)]
+pub fn compares_address_detail(claim: &Claim) -> bool {
+    matches!(&claim.value, Some(Value::Address(address)) if !address.detail.is_empty())
 }
 
 /// The fields of a record in which an attribute is stored.

@@ -36,7 +36,7 @@ use crate::raft::peer::progress::Receiving;
 use crate::raft::peer::server::Installing;
 use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::presence::Presence;
-use crate::raft::proposer::Proposer;
+use crate::raft::proposer::{Proposer, may_shed};
 use crate::raft::read_index::ROUND_TIMEOUT;
 use crate::raft::stall::Stalls;
 use crate::raft::state_machine::StateMachine;
@@ -48,7 +48,7 @@ use crate::tasks::audit_backlog::Backlogs;
 use crate::tasks::audit_fetch::Transfers;
 use crate::tasks::draining::Draining;
 use crate::tasks::fencing::{self, FormerVoters};
-use crate::tasks::{audit_sync, encryption, receipts, retention, scrub};
+use crate::tasks::{audit_sync, encryption, memory, receipts, retention, scrub};
 use dancu_store::audit::Audit;
 use dancu_store::receipt::Keyring;
 use dancu_store::storage::data_dir::Identity;
@@ -212,6 +212,7 @@ impl Replica {
         trimming::start(self, config);
         archiving::start(self);
         scrub::start(self, config);
+        memory::start(self);
         encryption::start(self, config);
         voter_change::start(self);
         levels::start(self);
@@ -306,7 +307,7 @@ impl Replica {
             }
             match self.attempt(command, deadline).await {
                 Ok(reply) => return Ok(reply),
-                Err(ProposeError::Overloaded) if unknown.is_none() => {
+                Err(ProposeError::Overloaded) if unknown.is_none() && may_shed(command) => {
                     return Err(Error::Overloaded { retry_after: RETRY_AFTER });
                 }
                 // Only final if no earlier attempt has an unknown outcome, because a former leader may have appended the command.

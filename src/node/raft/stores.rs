@@ -75,6 +75,7 @@ impl StoreOpener {
         };
         let state = StateOptions {
             block_cache_bytes: config.storage.block_cache_bytes(),
+            projection_bytes: config.storage.projection_bytes(),
             memtable_bytes: config.storage.memtable_mb << 20,
             max_open_files: open_files(config.limits.max_connections),
             keyring,

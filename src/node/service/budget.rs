@@ -37,6 +37,7 @@ use tonic::Status;
 use super::call::Call;
 use super::read::LicensedView;
 use super::status;
+use crate::raft::Error;
 
 /// A reservation takes the quota divided by this number, up to the maximum below.
 const RESERVATION_DIVISOR: u64 = 100;
@@ -52,26 +53,50 @@ pub(super) struct ReservedBlock {
     until_ms: u64,
 }
 
+/// Calls that were taken from a block.
+#[derive(Default)]
+pub(super) struct Charge(Option<(Arc<tokio::sync::Mutex<ReservedBlock>>, ReservedCalls)>);
+
+impl Charge {
+    /// Passes on the outcome of a write. If the leader has shed the write, returns its calls to the block.
+    pub fn settle<T>(self, written: Result<T, Error>) -> Result<T, Status> {
+        if let (Some((block, taken)), Err(Error::Overloaded { .. })) = (self.0, &written) {
+            // Spawned, because a reservation in progress holds the lock.
+            tokio::spawn(async move {
+                let mut block = block.lock().await;
+                if block.until_ms == taken.until_ms {
+                    block.left += taken.calls;
+                }
+            });
+        }
+        Ok(written?)
+    }
+}
+
 impl Call {
     /// Charges calls to the agency's quota for today.
     ///
     /// # Errors
     /// `QUOTA`, or the errors of [`Call::write`] when the node must reserve more calls.
-    pub(super) async fn charge_quota(&self, agency: Option<&Arc<Agency>>, calls: u64) -> Result<(), Status> {
+    pub(super) async fn charge_quota(
+        &self,
+        agency: Option<&Arc<Agency>>,
+        calls: u64,
+    ) -> Result<Charge, Status> {
         match agency.filter(|agency| agency.calls_per_day > 0) {
             // Boxed, like the future in `charge`: it would otherwise enlarge the future of every lookup, and few lookups need it.
             Some(agency) => Box::pin(self.take_from_quota(agency, calls)).await,
-            None => Ok(()),
+            None => Ok(Charge::default()),
         }
     }
 
-    async fn take_from_quota(&self, agency: &Agency, calls: u64) -> Result<(), Status> {
-        let block = {
+    async fn take_from_quota(&self, agency: &Agency, calls: u64) -> Result<Charge, Status> {
+        let shared = {
             let mut blocks = self.shared.quotas.lock();
             blocks.entry(agency.agency_id.clone()).or_default().clone()
         };
         // Only one reservation runs at a time. Calls that wait for the lock then use the block that it reserved.
-        let mut block = self.in_time(block.lock_owned()).await?;
+        let mut block = self.in_time(shared.clone().lock_owned()).await?;
         if now_ms() >= block.until_ms {
             block.left = 0;
         }
@@ -95,7 +120,7 @@ impl Call {
         match block.left.checked_sub(calls) {
             Some(left) => {
                 block.left = left;
-                Ok(())
+                Ok(Charge(Some((shared, ReservedCalls { calls, until_ms: block.until_ms }))))
             }
             None => {
                 let wait = Duration::from_millis(block.until_ms.saturating_sub(now_ms()).max(1));

@@ -1,5 +1,4 @@
-//! Admission control, which accepts or rejects each request depending on the load. An accepted request becomes a [`Call`], which
-//! holds the request's deadline, its slots in the concurrency limits, and a handle to the node.
+//! A [`Call`] is an admitted request. It holds the request's deadline, its ticket from `admission.rs`, and a handle to the node.
 //!
 //! The `Call` methods for writes are in `call/writes.rs`.
 
@@ -21,22 +20,16 @@ use dancu_runtime::trace::{self, Stage};
 use dancu_runtime::{background, machine};
 use futures::FutureExt;
 use prost::Message;
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status, Streaming};
 
+use super::admission::{Reservation, Ticket};
 use super::caller::Caller;
-use super::dispatch::{BATCHES, ConnectionContext, FOLLOW, IMPORT, OTHER, RequestInfo, VERIFY_STREAM};
+use super::dispatch::{ConnectionContext, FOLLOW, RequestInfo};
 use super::{Shared, deadline, dispatch, status};
 use crate::raft::{Error, Fault, ReadMode, Reading, StateView};
 use dancu_store::audit::Audit;
 use dancu_store::receipt::Signer;
-
-/// The retry delay for a request rejected as overload. By then some of the requests in flight will have finished.
-const RETRY_AFTER: Duration = Duration::from_millis(100);
-
-/// With at most this many requests in flight, load is not the cause of scheduling lag, so shedding requests would not help.
-pub(super) const MIN_IN_FLIGHT_TO_SHED: usize = 64;
 
 /// Extra time after the deadline, so that another node that works with the same deadline can report the timeout first.
 const GRACE: Duration = Duration::from_millis(10);
@@ -55,81 +48,48 @@ pub(super) struct Call {
     pub method: &'static str,
     /// True when the caller sent a correlation id.
     correlated: bool,
-    /// The permit from the node's in-flight limit. `None` for operators, who must not be locked out during overload.
-    _permit: Option<OwnedSemaphorePermit>,
-    /// The permit from the agency's limit.
-    _share: Option<OwnedSemaphorePermit>,
+    /// `None` for operators, who must not be locked out during overload.
+    ticket: Option<Arc<Ticket>>,
     /// Makes background work yield to this call. `None` if the call itself waits for background work.
     _caller: Option<background::Caller>,
 }
 
 impl Shared {
-    /// Admits or rejects a request.
+    /// Begins the call for a request that the dispatcher has admitted.
     ///
     /// # Errors
-    /// `OVERLOADED` with a retry delay, or `FIELD_INVALID` for a malformed deadline.
-    pub(super) fn admit<T>(self: &Arc<Self>, request: &Request<T>) -> Result<Call, Status> {
-        let deadline = deadline::of(request.metadata(), &self.limits)?;
-        let RequestInfo { connection, method, correlated } = dispatch::info(request.extensions())?;
-        let permit = match connection.caller.is_operator() {
-            true => None,
-            false => Some(self.gate.clone().try_acquire_owned().map_err(|_| self.refusal())?),
-        };
-        let share = self.agency_limits.try_acquire(&connection.caller).ok_or_else(|| self.refusal())?;
+    /// `FIELD_INVALID` for a malformed deadline.
+    pub(super) fn begin<T>(self: &Arc<Self>, request: &Request<T>) -> Result<Call, Status> {
+        let info = dispatch::info(request.extensions())?;
+        let queued = info.ticket.as_ref().map_or(Duration::ZERO, |ticket| ticket.queued);
+        Ok(self.call(info, deadline::of(request.metadata(), &self.limits)? - queued))
+    }
+
+    fn call(self: &Arc<Self>, info: RequestInfo, deadline: Instant) -> Call {
+        let RequestInfo { connection, method, correlated, ticket } = info;
         trace::admitted(deadline);
-        Ok(Call {
+        Call {
             shared: self.clone(),
             deadline,
             connection,
             method,
             correlated,
-            _permit: permit,
-            _share: share,
+            ticket,
             _caller: background_guard(method),
-        })
+        }
     }
 
     /// Serves a request for a method that reads no person records.
     ///
     /// # Errors
-    /// The errors of [`Shared::admit`] and of `serve`.
+    /// The errors of [`Shared::begin`] and of `serve`.
     pub(super) async fn answer<Q, A>(
         self: &Arc<Self>,
         request: Request<Q>,
         serve: impl AsyncFnOnce(&Call, Q) -> Result<A, Status>,
     ) -> Result<Response<A>, Status> {
-        let call = self.admit(&request)?;
+        let call = self.begin(&request)?;
         serve(&call, request.into_inner()).await.map(Response::new)
-    }
-
-    /// Checks whether the node has capacity for a call, without reading the request. Operators' calls always pass. Streams also
-    /// pass, because their messages are admitted individually.
-    ///
-    /// # Errors
-    /// `OVERLOADED` with a retry delay.
-    pub(super) fn check_load(&self, method: &str, caller: &Caller) -> Result<(), Status> {
-        let always = matches!(method, OTHER | IMPORT | VERIFY_STREAM | FOLLOW)
-            || caller.is_operator()
-            || ["ClusterAdmin/", "Health/", "ServerReflection/"]
-                .iter()
-                .any(|service| method.starts_with(service));
-        let too_many = || BATCHES.contains(&method) && self.batch_delay.is_too_slow(self.max_lag());
-        if always || !(self.is_lagging() || too_many()) { Ok(()) } else { Err(self.refusal()) }
-    }
-
-    fn refusal(&self) -> Status {
-        self.metrics.overloaded_total.inc();
-        status::overloaded(RETRY_AFTER)
-    }
-
-    /// True when the node has more requests than it can serve in time.
-    fn is_lagging(&self) -> bool {
-        let in_flight = self.limits.max_requests_in_flight.saturating_sub(self.gate.available_permits());
-        in_flight > MIN_IN_FLIGHT_TO_SHED && self.lag.now() > self.max_lag()
-    }
-
-    fn max_lag(&self) -> Duration {
-        Duration::from_millis(self.limits.max_lag_ms)
     }
 
     /// Receives the next message of a client stream. Returns `None` at the end of the stream.
@@ -153,29 +113,10 @@ impl Shared {
     ) -> Result<Call, Status> {
         trace::set_ids(&connection.stream_ids);
         super::gateway::check(&self.node, &connection)?;
-        let deadline = Instant::now() + Duration::from_millis(self.limits.default_deadline_ms);
-        let places = async {
-            (self.agency_limits.wait(&connection.caller).await, self.gate.clone().acquire_owned().await)
-        };
-        match timeout_at(deadline, places).await {
-            Ok((share, Ok(permit))) => {
-                // The deadline starts after the wait.
-                let deadline = Instant::now() + Duration::from_millis(self.limits.default_deadline_ms);
-                trace::admitted(deadline);
-                Ok(Call {
-                    _share: share,
-                    shared: self.clone(),
-                    deadline,
-                    connection,
-                    method,
-                    correlated: true,
-                    _permit: Some(permit),
-                    _caller: background_guard(method),
-                })
-            }
-            Ok((_, Err(_))) => Err(status::stopping()),
-            Err(_) => Err(self.refusal()),
-        }
+        let timeout = Duration::from_millis(self.limits.default_deadline_ms);
+        let ticket = Some(Arc::new(self.admission.admit_part(&connection.caller, timeout).await?));
+        // The deadline starts after the wait.
+        Ok(self.call(RequestInfo { connection, method, correlated: true, ticket }, Instant::now() + timeout))
     }
 }
 
@@ -235,7 +176,15 @@ impl Call {
     pub(super) async fn reading(&self, mode: ReadMode) -> Result<Reading, Status> {
         let _stage = trace::enter(Stage::ReadBarrier);
         // `read` enforces the deadline itself, so a second timer is unnecessary.
-        Ok(self.shared.node.read(mode, self.deadline).await?)
+        let read = || self.shared.node.read(mode, self.deadline);
+        Ok(match self.reservation() {
+            Some(reservation) => Box::pin(reservation.lend_during(read())).await?,
+            None => read().await?,
+        })
+    }
+
+    fn reservation(&self) -> Option<&Reservation> {
+        self.ticket.as_ref()?.reservation.as_ref()
     }
 
     /// The newest checkpoint of a node's audit log.
@@ -305,29 +254,29 @@ impl Call {
     /// would not make them finish sooner.
     ///
     /// # Errors
-    /// `OVERLOADED` when the queue is too long, or the errors of `work`.
+    /// `DEADLINE`, or the errors of `work`.
     pub(super) async fn run_batch<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, Status> + Send + 'static,
     ) -> Result<T, Status> {
-        let Shared { batches, batch_delay, .. } = &*self.shared;
-        let place = batch_delay.ticket(1, self.shared.max_lag()).ok_or_else(|| self.shared.refusal())?;
         let queued = trace::enter(Stage::Queue);
-        let permit = match timeout_at(self.deadline, batches.clone().acquire_owned()).await {
+        let permit = match timeout_at(self.deadline, self.shared.batches.clone().acquire_owned()).await {
             Ok(Ok(permit)) => permit,
             Ok(Err(_)) => return Err(status::stopping()),
             Err(_) => return Err(status::deadline_exceeded()),
         };
         drop(queued);
-        // The thread keeps these permits even after the caller disconnects.
-        let delay = batch_delay.clone();
+        // The thread keeps its permit and the ticket even after the caller disconnects.
+        let held = (permit, self.ticket.clone());
         let done = machine::blocking(move || {
-            let _held = (place, permit);
-            let done = work();
-            delay.done(1);
-            done
+            let _held = held;
+            work()
         })
         .await;
+        // What remains is waiting for other nodes.
+        if let Some(reservation) = self.reservation() {
+            reservation.hold(false);
+        }
         done.unwrap_or_else(|_| Err(status::internal_bug("the thread of a batch panicked")))
     }
 

@@ -24,6 +24,7 @@ use hyper::{HeaderMap, Request, Response, Version};
 use prost::Message;
 use prost_types::FileDescriptorSet;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
 use tonic::body::Body;
 use tonic::codegen::Service;
 use tonic::server::NamedService;
@@ -31,11 +32,12 @@ use tonic::{Code, Status};
 use tracing::field::Empty;
 use tracing::{Instrument, Span};
 
+use super::admission::{Admission, Lane, Ticket};
 use super::caller::{self, Caller, RequiredRole};
 use super::connections::{TrackedBody, UnreadResponses};
 use super::output_commit::OutputCommit;
 use super::{connect, gateway, status};
-use dancu_store::receipt::{KEYS_PATH, KeySet};
+use dancu_store::receipt::KeySet;
 
 /// The method name used for calls to methods that are not part of the API.
 pub(super) const OTHER: &str = "other";
@@ -45,7 +47,7 @@ pub(super) const IMPORT: &str = "PopulationRegistry/Import";
 pub(super) const VERIFY_STREAM: &str = "Verification/VerifyStream";
 /// Metrics count each message of this stream.
 pub(super) const FOLLOW: &str = "ChangeFeed/Follow";
-/// Methods whose lookups run on one of the few blocking threads for batches (`Call::run_batch`).
+/// Methods that read many people. Statistics do so in the background, and the others in `Call::run_batch`.
 pub(super) const BATCHES: [&str; 7] = [
     "DataAccess/ReadHousehold",
     "PopulationRegistry/BatchReadPersons",
@@ -66,6 +68,9 @@ struct Method {
     kind: CallKind,
     /// Whether it streams requests or responses.
     streams: bool,
+    /// Where its calls wait for admission. `None` for what matters most during overload, and for streams, whose messages are
+    /// admitted individually.
+    lane: Option<Lane>,
 }
 
 impl Method {
@@ -77,7 +82,10 @@ impl Method {
             Some(RequiredRole::Agencies) => CallKind::Read,
             _ => CallKind::Other,
         };
-        Self { name: name.to_owned(), role, kind, streams }
+        let is_exempt = streams || name.starts_with("ClusterAdmin/") || name.starts_with("Health/");
+        let is_batch = BATCHES.contains(&name) && !name.starts_with("Statistics/");
+        let lane = (!is_exempt).then_some(if is_batch { Lane::Batch } else { Lane::Single });
+        Self { name: name.to_owned(), role, kind, streams, lane }
     }
 }
 
@@ -125,8 +133,8 @@ pub(super) fn streams(path: &str) -> Option<bool> {
 
 /// What [`Dispatcher`] needs from the node: admission decisions, response headers, receipt keys and auditing.
 pub(super) trait Gatekeeper: Send + Sync + 'static {
-    /// Returns an error if the node is too busy to begin a call of this method.
-    fn check_capacity(&self, method: &str, caller: &Caller) -> Result<(), Status>;
+    /// The node's admission control; `None` admits every call.
+    fn admission(&self) -> Option<&Admission>;
 
     /// Returns an error if this cluster does not currently serve this role, or if the headers show that the caller was last
     /// served by an unrelated cluster.
@@ -232,7 +240,7 @@ pub(super) struct Dispatcher {
     gatekeeper: Arc<dyn Gatekeeper>,
 }
 
-/// Properties of a request that are known before its message is read.
+/// Properties of a request that are known before its message is decoded.
 #[derive(Clone)]
 pub(super) struct RequestInfo {
     /// The connection on which the request arrived.
@@ -241,6 +249,8 @@ pub(super) struct RequestInfo {
     pub method: &'static str,
     /// True if the caller sent a correlation id, which is then already in the span.
     pub correlated: bool,
+    /// `None` if the call is exempt from admission control.
+    pub ticket: Option<Arc<Ticket>>,
 }
 
 /// Creates the span of a call. For calls about people the span has level debug, like all lines logged within it except reports
@@ -306,20 +316,21 @@ impl Dispatcher {
         self
     }
 
-    /// Handles a gRPC or Connect request.
+    /// Handles a gRPC or Connect request whose headers arrived at the given time.
     pub async fn answer(
         &self,
         connection: &Arc<ConnectionContext>,
         request: Request<Body>,
+        arrived: Instant,
     ) -> Response<TrackedBody> {
         let response = if request.version() == Version::HTTP_2 && is_grpc(request.headers()) {
-            self.call(connection, request).await
+            self.call(connection, request, arrived).await
         } else {
             // Boxed, so that gRPC calls reserve no memory for it.
             Box::pin(async move {
                 // Many errors, such as an unknown path, are returned without a gRPC call that would echo the headers.
                 let ids = Ids::from_headers(request.headers());
-                let mut response = connect::answer(self, connection, request).await;
+                let mut response = connect::answer(self, connection, request, arrived).await;
                 ids.write_to(response.headers_mut());
                 response
             })
@@ -331,10 +342,9 @@ impl Dispatcher {
     /// Returns the public keys that verify receipts. Any caller with a client certificate may read them.
     ///
     /// # Errors
-    /// `METHOD_NOT_PERMITTED`, `OVERLOADED`, `NOT_READY` without a cluster.
+    /// `METHOD_NOT_PERMITTED`, or `NOT_READY` without a cluster.
     pub async fn receipt_keys(&self, connection: &ConnectionContext) -> Result<KeySet, Status> {
         connection.caller.check_method(RequiredRole::All)?;
-        self.gatekeeper.check_capacity(KEYS_PATH, &connection.caller)?;
         self.gatekeeper.receipt_keys().await
     }
 
@@ -343,6 +353,7 @@ impl Dispatcher {
         &self,
         connection: &Arc<ConnectionContext>,
         mut request: Request<Body>,
+        arrived: Instant,
     ) -> Response<Body> {
         let known = METHODS.get(request.uri().path());
         let method = known.map_or(OTHER, |known| known.name.as_str());
@@ -356,12 +367,12 @@ impl Dispatcher {
             kind,
             code: Code::Cancelled,
         });
-        // Admission comes before the message is read and decoded, because rejecting a call must be cheap under overload.
-        let response = match self.admit(known, connection, request.headers()) {
-            Ok(connection) => {
-                let info = RequestInfo { connection, method, correlated };
+        let response = match self.admit(known, connection, &mut request, arrived).await {
+            Ok((connection, ticket)) => {
+                let info = RequestInfo { connection, method, correlated, ticket };
                 request.extensions_mut().insert(info);
-                trace.scope(self.serve(request).instrument(span.clone())).await
+                let Ok(response) = trace.scope(self.serve(request).instrument(span.clone())).await;
+                response
             }
             Err(refusal) => refusal.into_http(),
         };
@@ -377,25 +388,27 @@ impl Dispatcher {
         response
     }
 
-    async fn serve(&self, mut request: Request<Body>) -> Response<Body> {
+    fn serve(&self, mut request: Request<Body>) -> ResponseFuture {
         // Most gRPC libraries always accept gzip, which costs more than a verification. Only a compressed call gets it.
         if request.headers().get("grpc-encoding").is_none_or(|encoding| encoding != "gzip") {
             request.headers_mut().remove("grpc-accept-encoding");
         }
         let service = request.uri().path().split('/').nth(1).and_then(|name| self.services.get(name));
         match service {
-            Some(service) => service.call(request).await.unwrap_or_else(|never| match never {}),
-            None => status::unknown_method().into_http(),
+            Some(service) => service.call(request),
+            None => Box::pin(async { Ok(status::unknown_method().into_http()) }),
         }
     }
 
     /// Checks that the caller may use the method and that the node has capacity. Returns the context in which the call runs.
-    fn admit(
+    async fn admit(
         &self,
         method: Option<&'static Method>,
         connection: &Arc<ConnectionContext>,
-        headers: &HeaderMap,
-    ) -> Result<Arc<ConnectionContext>, Status> {
+        request: &mut Request<Body>,
+        arrived: Instant,
+    ) -> Result<(Arc<ConnectionContext>, Option<Arc<Ticket>>), Status> {
+        let headers = request.headers();
         let method = method.ok_or_else(status::unknown_method)?;
         let whom = method
             .role
@@ -407,8 +420,12 @@ impl Dispatcher {
         self.gatekeeper.check_gateway(&caller).inspect_err(audit)?;
         caller.caller.check_method(whom).inspect_err(audit)?;
         self.gatekeeper.serves(whom, headers)?;
-        self.gatekeeper.check_capacity(&method.name, &caller.caller)?;
-        Ok(caller)
+        let lane = method.lane.filter(|_| !caller.caller.is_operator());
+        let Some((admission, lane)) = self.gatekeeper.admission().zip(lane) else {
+            return Ok((caller, None));
+        };
+        let ticket = admission.admit(lane, &caller.caller, arrived, request.body_mut()).await?;
+        Ok((caller, Some(Arc::new(ticket))))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Lookups, the only way for an API method to read the registry. Each lookup is written to the audit log before the response is
 //! sent.
 //!
-//! 1. `Shared::lookup` applies admission control, and then calls the method with a [`Lookup`].
+//! 1. `Shared::lookup` calls the method with a [`Lookup`].
 //! 2. The `Lookup` checks that the caller has the permissions that the method needs.
 //! 3. The method reads people through a [`LicensedView`], which is a view of the registry that enforces those permissions. The
 //!    people found, the fields read and any verification results are collected in an `AccessRecordBuilder`.
@@ -63,10 +63,10 @@ pub(super) struct Lookup {
 }
 
 impl Shared {
-    /// Serves a request for a read method: admits it, runs `serve`, audits the access, and then releases the response.
+    /// Serves a request for a read method: runs `serve`, audits the access, and then releases the response.
     ///
     /// # Errors
-    /// The errors of [`Shared::admit`] and of `serve`, or `AUDIT_UNAVAILABLE` when the access cannot be recorded.
+    /// The errors of [`Shared::begin`] and of `serve`, or `AUDIT_UNAVAILABLE` when the access cannot be recorded.
     pub(super) async fn lookup<Q, A>(
         self: &Arc<Self>,
         request: Request<Q>,
@@ -85,7 +85,7 @@ impl Shared {
         request: Request<Q>,
         serve: impl AsyncFnOnce(&Lookup, Q) -> Result<A, Status>,
     ) -> impl Future<Output = Result<(A, Option<u64>), Status>> {
-        let call = self.admit(&request);
+        let call = self.begin(&request);
         self.recorded(call, request.into_inner(), serve)
     }
 

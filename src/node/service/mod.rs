@@ -9,7 +9,7 @@
 //! 4. A request in the Connect protocol, such as JSON over HTTP, is translated into a gRPC request (`connect/`).
 //! 5. The call gets a tracing span with a correlation id, and is counted in the metrics (`dispatch.rs`).
 //! 6. The caller's role must allow the method. Agencies and operators may call different methods (`caller.rs`).
-//! 7. Admission control rejects excess load instead of queuing it (`call.rs`, `lag.rs`).
+//! 7. Admission control rejects excess load before the message is decoded (`admission.rs`).
 //! 8. The server caps the caller's timeout and subtracts a margin to get the deadline (`deadline.rs`).
 //! 9. The method (in `endpoints/`) uses `domain::validate` to reject bad input before it can have any effect.
 //! 10. A write goes to the Raft leader (`write.rs`). A read waits until the node's own copy of the registry is recent enough
@@ -48,6 +48,7 @@
 //! | connection age | unlimited | clients stay with one node until it restarts |
 
 mod access_record;
+mod admission;
 mod agency_limits;
 mod budget;
 mod call;
@@ -58,7 +59,6 @@ mod deadline;
 mod dispatch;
 pub(crate) mod endpoints;
 mod gateway;
-mod lag;
 mod lineage;
 mod lookup;
 mod meta;
@@ -86,7 +86,6 @@ use agency_limits::AgencyLimits;
 use caller::{Caller, RequiredRole};
 use dancu_proto::LEADER_ADDRESS;
 use dancu_runtime::config::LimitsConfig;
-use dancu_runtime::load_shed::QueueDelay;
 use dancu_runtime::machine::Connection;
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::{Shown, Tls, TrustDomain};
@@ -115,21 +114,15 @@ pub(crate) struct Shared {
     cluster: OnceLock<HeaderValue>,
     limits: LimitsConfig,
     metrics: Arc<Metrics>,
-    /// One permit per request in flight.
-    gate: Arc<Semaphore>,
-    /// Limits of requests in flight per agency.
-    agency_limits: AgencyLimits,
+    admission: admission::Admission,
     /// The part of the agencies' call quotas that this node has reserved.
     quotas: budget::Quotas,
     /// Failed verification attempts that the cluster has not counted yet.
     uncounted: Arc<uncounted::Uncounted>,
-    /// Scheduling delay of requests.
-    lag: lag::Lag,
     /// Runs the counts for statistics and caches their results.
     counting: Arc<endpoints::statistics::Counting>,
-    /// One permit per running batch of lookups, and the rate at which batches finish.
+    /// One permit per running batch of lookups.
     batches: Arc<Semaphore>,
-    batch_delay: Arc<QueueDelay>,
     /// One permit per import chunk in progress.
     imports: Arc<Semaphore>,
     /// Change feed state: the streams open at this node, the per-agency limit on streams, and the scheduling of their reads.
@@ -224,22 +217,18 @@ impl Shared {
         metrics: Arc<Metrics>,
         stopping: &CancellationToken,
     ) -> Arc<Self> {
-        let lag = lag::Lag::watch(stopping.clone());
         Arc::new(Self {
             node,
             cluster: OnceLock::new(),
             limits: limits.clone(),
             metrics: metrics.clone(),
-            gate: Arc::new(Semaphore::new(limits.max_requests_in_flight)),
-            agency_limits: AgencyLimits::new(limits.max_requests_of_an_agency),
+            admission: admission::Admission::new(limits, metrics.clone()),
             quotas: budget::Quotas::default(),
             uncounted: Arc::default(),
             counting: endpoints::statistics::Counting::new(stopping.clone(), metrics),
-            lag,
             // One per CPU. More threads would take CPU time from the tasks that read requests, and the delay of those requests
             // would go unnoticed.
             batches: Arc::new(Semaphore::new(available_parallelism().map_or(1, NonZero::get))),
-            batch_delay: QueueDelay::new(call::MIN_IN_FLIGHT_TO_SHED),
             imports: Arc::new(Semaphore::new(endpoints::registry::CHUNKS)),
             followers: endpoints::feed::Followers::default(),
             feed_streams: AgencyLimits::new(endpoints::feed::STREAMS),
@@ -250,8 +239,8 @@ impl Shared {
 }
 
 impl dispatch::Gatekeeper for Shared {
-    fn check_capacity(&self, method: &str, caller: &Caller) -> Result<(), Status> {
-        self.check_load(method, caller)
+    fn admission(&self) -> Option<&admission::Admission> {
+        Some(&self.admission)
     }
 
     fn check_gateway(&self, connection: &ConnectionContext) -> Result<(), Status> {

@@ -24,12 +24,12 @@ use dancu_domain::feed::Sight;
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::Licence;
 use dancu_domain::protection::Veil;
-use dancu_domain::validate;
+use dancu_domain::{matching, validate};
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    ConsentRecord, Consistency, ErrorReason, KeyResolution, LegalBasis, PartialDate, Person, PersonField,
-    PersonKey, Procedure, ReadOptions, Rejection, RequestContext, Standing,
+    Claim, ConsentRecord, Consistency, ErrorReason, KeyResolution, LegalBasis, PartialDate, Person,
+    PersonField, PersonKey, Procedure, ReadOptions, Rejection, RequestContext, Standing,
 };
 use dancu_proto::store::{GuessRow, Lineage, PersonRow};
 use dancu_runtime::machine::now_ms;
@@ -66,8 +66,8 @@ const NOBODY: u64 = 0;
 
 /// A person found by a key.
 pub(super) struct ResolvedPerson {
-    /// The record.
-    pub person: Person,
+    /// The record. Boxed, because it has more than a kilobyte, which every move would copy.
+    pub person: Box<Person>,
     /// How the key was resolved to this record.
     pub resolution: KeyResolution,
     /// The person's current standing, even if the record is an earlier version.
@@ -192,6 +192,14 @@ impl LicensedView {
     pub fn of_fields(self, fields: Fields) -> Self {
         let fields = self.licence.looks_at(fields.and(Fields::IDENTITY).with(PersonField::PhysicalStatus));
         Self { state: self.state.of_fields(fields), ..self }
+    }
+
+    /// The view reduced to what the verdicts on these claims depend on.
+    pub fn for_claims<'a>(mut self, claims: impl Iterator<Item = &'a Claim> + Clone) -> Self {
+        if !claims.clone().any(matching::compares_address_detail) {
+            self.state = self.state.accepting_summaries();
+        }
+        self.of_fields(matching::fields_of(claims))
     }
 
     /// Returns the view as of a point in time.
@@ -442,7 +450,7 @@ impl LicensedView {
     /// Builds the result of a lookup. Hides the parts of the resolution that the caller may not see, and adds the caller's token.
     fn found(
         &self,
-        person: Person,
+        person: Box<Person>,
         mut resolution: KeyResolution,
         field: &str,
     ) -> Result<Result<ResolvedPerson, Rejection>, Status> {
@@ -495,6 +503,7 @@ impl LicensedView {
             Resolved::Found { row, resolution } => {
                 let person = row
                     .person
+                    .map(Box::new)
                     .ok_or_else(|| status::internal_bug("a row of the person table has no person"))?;
                 self.record_person(person.uid, resolution.merged_from);
                 match self.may_see(&person, field)? {
@@ -513,7 +522,7 @@ impl LicensedView {
                 match near.len() {
                     0 => Err(self.person_not_found(field)),
                     1 => {
-                        let person = near.remove(0);
+                        let person = Box::new(near.remove(0));
                         let merged_from = self.records().handed_on(&alias, person.uid);
                         let merged_from = merged_from.map_err(|error| self.failed(&error))?;
                         self.found(person, KeyResolution { merged_from, ..KeyResolution::default() }, field)?

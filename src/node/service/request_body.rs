@@ -10,7 +10,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
+use http_body_util::{BodyExt as _, Full};
 use tokio::time::{Sleep, sleep};
+use tonic::Status;
 
 use super::status;
 
@@ -22,6 +24,43 @@ const PROGRESS_BYTES: usize = 16 << 10;
 const MAX_INCOMPLETE_BYTES: usize = 64 << 20;
 
 type Error = Box<dyn std::error::Error + Send + Sync>;
+
+/// The bytes before a gRPC message: the compression flag, and the length.
+const PREFIX: usize = 5;
+
+/// The assumed compression ratio of a message.
+const COMPRESSION: usize = 4;
+
+/// Receives the message of a unary call into memory, and returns its approximate uncompressed size. Stops early if the message
+/// announces more than `max_bytes`, which the service then rejects.
+///
+/// # Errors
+/// Those of the body, or `OUT_OF_RANGE` like tonic if it has too many bytes.
+pub(super) async fn receive(body: &mut tonic::body::Body, max_bytes: usize) -> Result<usize, Status> {
+    let mut message = Bytes::new();
+    while let Some(frame) = body.frame().await {
+        let Ok(data) = frame?.into_data() else { break };
+        message = if message.is_empty() {
+            data
+        } else {
+            // From the third frame on, the buffer is reused.
+            let mut joined = bytes::BytesMut::from(message);
+            joined.extend_from_slice(&data);
+            joined.freeze()
+        };
+        if let Some([_, length @ ..]) = message.first_chunk::<PREFIX>()
+            && u32::from_be_bytes(*length) as usize > max_bytes
+        {
+            break;
+        }
+        if message.len().saturating_sub(PREFIX) > max_bytes {
+            return Err(Status::out_of_range(""));
+        }
+    }
+    let size = message.len() * if message.first() == Some(&1) { COMPRESSION } else { 1 };
+    *body = tonic::body::Body::new(Full::new(message));
+    Ok(size)
+}
 
 /// The body of a unary call.
 pub(super) struct RequestBody<B> {

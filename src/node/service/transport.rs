@@ -16,6 +16,7 @@ use hyper::{Method, Version};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto::Builder;
 use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tonic::body::Body;
@@ -78,7 +79,7 @@ async fn serve_connection<I>(
     let connection = Arc::new(connection);
     let io = Corked::behind(connection.output_commit.clone(), io);
     let answer = service_fn(move |request: hyper::Request<hyper::body::Incoming>| {
-        let (calls, connection) = (calls.clone(), connection.clone());
+        let (calls, connection, arrived) = (calls.clone(), connection.clone(), Instant::now());
         // Client streams have no deadline.
         let is_client_stream =
             CLIENT_STREAMING_METHODS.iter().any(|method| request.uri().path().ends_with(method));
@@ -89,7 +90,8 @@ async fn serve_connection<I>(
                 Body::new(RequestBody::new(body, connection.incomplete_bytes.clone()))
             }
         });
-        async move {
+        // Boxed, because spawning a task copies its future about ten times.
+        Box::pin(async move {
             // After a broken connection, a plaintext client probes the port with HEAD (`machine::probe_protocol`). If it got a
             // response, it would mistake this port for the node's HTTP listener.
             let is_probe = request.method() == Method::HEAD
@@ -98,8 +100,8 @@ async fn serve_connection<I>(
             if is_probe && connection.caller == Caller::Unknown {
                 return Err(io::Error::other("the protocol probe gets no response"));
             }
-            Ok(calls.answer(&connection, request).await)
-        }
+            Ok(calls.answer(&connection, request, arrived).await)
+        })
     });
     let mut serving = pin!(server.serve_connection(TokioIo::new(io), answer));
     let ended = tokio::select! {

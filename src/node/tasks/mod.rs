@@ -17,6 +17,7 @@
 //! | `retention` | proposing the deletion of old record versions |
 //! | `encryption` | rewriting files with the active data key |
 //! | `scrub` | a slow scan for corrupt table files |
+//! | `memory` | the gauges of the caches, and rechecking the projection |
 //! | `disk_space` | disk usage and free space |
 //! | `certificates` | the expiry of this node's certificates |
 //! | `diagnostics` | what a node contributes to a support bundle |
@@ -32,6 +33,7 @@ pub(crate) mod disk_space;
 pub(crate) mod draining;
 pub(crate) mod encryption;
 pub(crate) mod fencing;
+pub(crate) mod memory;
 pub(crate) mod receipts;
 pub mod recovery;
 pub mod restoration;

@@ -226,12 +226,15 @@ sections! {
 
     /// Memory and disk space for the databases.
     storage: StorageConfig {
-        /// Size of the block cache, in MiB. The index of personal IDs takes 8 bytes per person in addition, up to the
-        /// same size. 0 selects an eighth of the memory of the machine, or of the node's cgroup if that has less. Set a
-        /// size if more than three large nodes share a machine. Default: 0.
+        /// Size of the block cache, in MiB. 0 selects an eighth of the memory of the machine, or of the node's cgroup if
+        /// that has less. Set a size if several large nodes share a machine. Default: 0.
         block_cache_mb: usize = 0 => 0..=1 << 20,
+        /// Maximum memory for the projection, in MiB. With 100 bytes per person, most verifications need no disk read.
+        /// With less, it holds only personal IDs, at 9 bytes each. 0 selects four times the block cache, but at most half
+        /// of the remaining memory. Default: 0.
+        projection_mb: usize = 0 => 0..=1 << 20,
         /// Size of each table's in-memory write buffer (memtable), in MiB. A smaller buffer uses less memory but causes
-        /// more compaction. Default: 32.
+        /// more compaction. All buffers are flushed when together they reach four times this size. Default: 32.
         memtable_mb: usize = 32 => 1..=1 << 10,
         /// Cache of the newest log entries, for replication, in MiB. Default: 16.
         log_cache_mb: usize = 16 => 1..=1 << 16,
@@ -322,8 +325,8 @@ sections! {
         max_requests_in_flight: usize = 4096 => 1..=1 << 20,
         /// Maximum number of concurrent requests per agency, so that one agency cannot exhaust the node. Default: 2048.
         max_requests_of_an_agency: usize = 2048 => 1..=1 << 20,
-        /// Maximum time that requests may wait for a CPU, in milliseconds. While the delay is higher, new requests are
-        /// rejected with RESOURCE_EXHAUSTED. Default: 100.
+        /// Target for the time that requests wait for admission, in milliseconds. When waits have exceeded it for as long
+        /// again, requests are rejected with RESOURCE_EXHAUSTED. Default: 100.
         max_lag_ms: u64 = 100 => 1..=3_600_000,
         /// Deadline for requests that do not set one, in milliseconds. Default: 5000.
         default_deadline_ms: u64 = 5000,
@@ -353,6 +356,17 @@ impl StorageConfig {
             0 => {
                 crate::memory::limit().and_then(|bytes| usize::try_from(bytes / 8).ok()).unwrap_or(256 << 20)
             }
+            mb => mb << 20,
+        }
+    }
+
+    /// The maximum size of the projection in bytes. The default follows the block cache, because an operator who has limited the
+    /// cache has other uses for the memory.
+    pub fn projection_bytes(&self) -> usize {
+        let cache = self.block_cache_bytes();
+        let memory = crate::memory::limit().and_then(|bytes| usize::try_from(bytes).ok());
+        match self.projection_mb {
+            0 => (4 * cache).min(memory.unwrap_or(usize::MAX).saturating_sub(cache) / 2),
             mb => mb << 20,
         }
     }

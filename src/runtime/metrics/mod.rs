@@ -27,6 +27,8 @@ use prometheus_client::registry::Registry;
 pub use self::agencies::AgencyCounters;
 pub use self::calls::{CallKind, CallTotals};
 pub use self::process::cpu_seconds;
+#[doc(hidden)]
+pub use self::process::set_allocator;
 use crate::activity::DiskActivity;
 use crate::trace::SlowLog;
 
@@ -112,7 +114,7 @@ pub struct StageLabels {
 }
 
 /// The long-running background tasks that report their progress.
-pub const BACKGROUND: [&str; 3] = ["backup", "snapshot", "statistics"];
+pub const BACKGROUND: [&str; 4] = ["backup", "snapshot", "statistics", "projection"];
 
 type SecondsByMethod = Family<MethodLabels, Histogram, fn() -> Histogram>;
 
@@ -184,6 +186,20 @@ metrics! {
     revision ("revision"): Gauge = Gauge::default();
     /// Persons on record on this node.
     persons ("persons"): Gauge = Gauge::default();
+    /// People whom this node can verify from memory.
+    projection_people ("projection_people"): Gauge = Gauge::default();
+    /// Times that the projection differed from a record and was disabled. Verdicts may have been wrong until then.
+    projection_mismatches_total ("projection_mismatches"): Counter = Counter::default();
+    /// Memory of the projection, in bytes.
+    projection_bytes ("projection_bytes"): Gauge = Gauge::default();
+    /// Memory of the block cache, in bytes.
+    block_cache_bytes ("block_cache_bytes"): Gauge = Gauge::default();
+    /// Memory of the cache of recently read records, in bytes.
+    row_cache_bytes ("row_cache_bytes"): Gauge = Gauge::default();
+    /// Memory of the registry's memtables, in bytes.
+    memtable_bytes ("memtable_bytes"): Gauge = Gauge::default();
+    /// Memory of the Raft log's cache and memtables, in bytes.
+    log_memory_bytes ("log_memory_bytes"): Gauge = Gauge::default();
     /// Versions of records that compaction removed from the history on this node since it started.
     history_compacted_versions_total ("history_compacted_versions"): Counter = Counter::default();
     /// Log entries for which this node's decision differed from the leader's under the same rules. Any such entry is an
@@ -321,8 +337,8 @@ metrics! {
     /// Base backups written.
     backup_bases_total ("backup_bases"): Counter = Counter::default();
 
-    /// Progress of a long-running background task, in people for "statistics" and in bytes otherwise. Absent while the task
-    /// is not running.
+    /// Progress of a long-running background task, in people for "statistics" and "projection", and in bytes otherwise. Absent
+    /// while the task is not running.
     background_done ("background_done"): Family<TaskLabels, Gauge> = Family::default();
     /// Total size of a long-running background task, in the unit of background_done.
     background_size ("background_size"): Family<TaskLabels, Gauge> = Family::default();

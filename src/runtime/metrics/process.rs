@@ -5,6 +5,7 @@
 
 use std::fmt::Error;
 use std::fs;
+use std::sync::OnceLock;
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
@@ -13,6 +14,16 @@ use prometheus_client::metrics::gauge::ConstGauge;
 
 use crate::machine::now_ms;
 use crate::telemetry;
+
+/// Returns the bytes that the program has allocated, and the bytes that the allocator keeps resident.
+type AllocatorUsage = fn() -> Option<(usize, usize)>;
+
+static ALLOCATOR: OnceLock<AllocatorUsage> = OnceLock::new();
+
+/// Registers the statistics of the allocator, which only the program knows. The first call wins.
+pub fn set_allocator(usage: AllocatorUsage) {
+    ALLOCATOR.get_or_init(|| usage);
+}
 
 /// Collects from `/proc/self`.
 #[derive(Debug)]
@@ -26,6 +37,12 @@ impl Collector for Process {
         if let Some(bytes) = resident_bytes() {
             let name = "process_resident_memory_bytes";
             put(name, &ConstGauge::new(bytes), "Resident memory of the process")?;
+        }
+        if let Some((allocated, resident)) = ALLOCATOR.get().and_then(|usage| usage()) {
+            let help = "Memory that the process has allocated and not freed";
+            put("allocator_allocated_bytes", &ConstGauge::new(allocated as u64), help)?;
+            let help = "Resident memory of the allocator, including fragmentation and recently freed pages";
+            put("allocator_resident_bytes", &ConstGauge::new(resident as u64), help)?;
         }
         if let Ok(folder) = fs::read_dir("/proc/self/fd") {
             let files = ConstGauge::new(folder.count() as u64);

@@ -149,7 +149,7 @@ pub fn unpack<T: DeserializeOwned>(what: &str, bytes: &[u8]) -> Result<T, Storag
 }
 
 /// Checks the format byte and returns the bytes after it.
-fn check_format<'a>(what: &str, bytes: &'a [u8]) -> Result<&'a [u8], StorageError> {
+pub(super) fn check_format<'a>(what: &str, bytes: &'a [u8]) -> Result<&'a [u8], StorageError> {
     match bytes.split_first() {
         Some((&FORMAT, body)) => Ok(body),
         None => Err(StorageError::corrupt(what, "it is empty")),

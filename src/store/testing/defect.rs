@@ -67,6 +67,8 @@ pub enum Defect {
     FencesProduction,
     /// A node is removed without stopping its reads and copying its audit log.
     UndrainedRemoval,
+    /// One update of the in-memory projection is skipped.
+    StaleProjection,
 }
 
 #[cfg(any(test, feature = "test-util", feature = "seeded-defects"))]
@@ -105,6 +107,7 @@ impl Defect {
             Self::UnveiledHousehold => "unveiled-household",
             Self::FencesProduction => "fences-production",
             Self::UndrainedRemoval => "undrained-removal",
+            Self::StaleProjection => "stale-projection",
         }
     }
 }

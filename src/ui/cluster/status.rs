@@ -158,6 +158,7 @@ pub fn under_way(n: &NodeStatus) -> Vec<String> {
         Some(match it.task.as_str() {
             "backup" => localize(m::StatusTaskBackup { percent, size: binary(it.size) }),
             "snapshot" => localize(m::StatusTaskSnapshot { percent, size: binary(it.size) }),
+            "projection" => localize(m::StatusTaskProjection { percent, size: grouped(it.size) }),
             "statistics" => localize(m::StatusTaskStatistics { percent, size: grouped(it.size) }),
             _ => return None,
         })

@@ -219,7 +219,7 @@ pub fn paired(results: &Results, name: &str, work: Work, (one, other): (System, 
 
 /// Goals that need 10,000,000 people.
 const NOT_MEASURED: [&str; 4] = [
-    "memory with 10,000,000 people <= 800 MB",
+    "memory for the projection <= 100 bytes a person",
     "restart with 10,000,000 people <= 5 s",
     "learner joining with 10,000,000 people >= 200 MB/s",
     "verify latency at 10,000,000 people <= 1.3 x that at 100,000",
@@ -246,12 +246,12 @@ impl Goals<'_> {
         use Unit::{Milliseconds, PerSecond};
         use Work::{BatchRead, Read, ReadAtLeader, ReadAtLearner, ReadBesideWrites, StreamRead};
         let mut rows = Vec::new();
-        for (clients, least) in [(256, Bound::AtLeast(2.5)), (64, Bound::AtLeast(2.0))] {
+        for (clients, least) in [(256, Bound::AtLeast(3.5)), (64, Bound::AtLeast(2.0))] {
             let (name, work) = (format!("Verify, {clients} clients"), Read(clients));
             let slowest = format!("{name}, p99");
             rows.push(self.ratio(&name, (work, RATE, PerSecond), (Etcd, work), least));
             rows.push(self.ratio(&slowest, (work, P99, Milliseconds), (Etcd, work), Bound::AtMost(0.4)));
-            rows.push(self.ratio(&name, (work, RATE, PerSecond), (Ceiling, work), Bound::AtLeast(0.8)));
+            rows.push(self.ratio(&name, (work, RATE, PerSecond), (Ceiling, work), Bound::AtLeast(0.85)));
         }
         let one = (Read(1), P50, Milliseconds);
         rows.push(self.ratio("Verify, 1 client, p50", one, (Etcd, Read(1)), Bound::AtMost(0.7)));

@@ -5,7 +5,7 @@
 //! take turns.
 
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
@@ -56,7 +56,9 @@ async fn restart_cold(node: &mut Dancu) -> Result<(), String> {
 
 /// The disk space of a person, and the disk reads of a verification just after a restart. `when` describes the registry.
 pub async fn cold(Observed { dancu, disk }: &mut Observed, when: &str) -> Measurement {
+    let begun = Instant::now();
     restart_cold(dancu).await?;
+    let warm_up = begun.elapsed().as_secs_f64();
     let bytes =
         table_bytes(&dancu.fleet.nodes[0].config().data_dir.join("state")).map_err(|e| e.to_string())?;
     let rate = format!("--rate={COUNTED}");
@@ -72,6 +74,12 @@ pub async fn cold(Observed { dancu, disk }: &mut Observed, when: &str) -> Measur
             (reads / verifications, Unit::Number),
             Bound::AtMost(1.2),
             format!("{verifications} verifications"),
+        ),
+        Row::bounded(
+            &format!("memory a person for the projection {when}"),
+            (dancu.metric(0, "dancu_projection_bytes").await? / dancu.people as f64, Unit::Number),
+            Bound::AtMost(100.0),
+            format!("{} people, loaded in {warm_up:.0} s", dancu.metric(0, "dancu_projection_people").await?),
         ),
     ];
     Ok((rows, json!({ "table_bytes": bytes, "reads": reads, "verifications": verifications })))
@@ -131,7 +139,7 @@ pub async fn rates(
         let other = if of == 0 { "PostgreSQL's select".to_owned() } else { format!("{SMALL} people") };
         Some(Row::compared(&format!("Verify {when}, {what}, against {other}"), both, unit, bound))
     };
-    let (small, least) = ((1, System::Dancu), if both[0].people <= MEDIUM { 0.85 } else { 0.7 });
+    let (small, least) = ((1, System::Dancu), if both[0].people <= MEDIUM { 0.9 } else { 0.85 });
     let rate = |other, least| {
         row("64 clients", CLIENTS, other, |it| Some(it.per_s), Unit::PerSecond, Bound::AtLeast(least))
     };
@@ -139,7 +147,7 @@ pub async fn rates(
         row("1 client, p50", 1, small, |it| it.p50_us, Unit::Milliseconds, Bound::AtMost(1.3)),
         row("1 client, CPU", 1, small, |it| it.cpu_us, Unit::Microseconds, Bound::AtMost(1.3)),
         rate(small, least),
-        rate((0, System::Postgres), 1.0),
+        rate((0, System::Postgres), 2.0),
     ];
     (rows.into_iter().flatten().collect(), json!(all.each_ref().map(Results::json)))
 }

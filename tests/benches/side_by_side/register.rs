@@ -61,7 +61,7 @@ pub struct Loaded {
 pub struct Setup {
     /// Whether it uses mutual TLS and checks permissions.
     pub tls: bool,
-    /// The setting `storage.block_cache_mb`.
+    /// The settings `storage.block_cache_mb` and `storage.projection_mb`.
     pub block_cache_mb: usize,
 }
 
@@ -94,7 +94,8 @@ async fn load_on(
 ) -> Result<(Dancu, Loaded), String> {
     std::fs::create_dir_all(folder).map_err(|e| e.to_string())?;
     let mut fleet = Fleet::new(Path::new(env!("CARGO_BIN_EXE_dancu")), folder);
-    fleet.settings.storage = StorageConfig { block_cache_mb, ..StorageConfig::default() };
+    fleet.settings.storage =
+        StorageConfig { block_cache_mb, projection_mb: block_cache_mb, ..StorageConfig::default() };
     fleet.hosts.extend(host);
     let issuer = tls.then(|| Issuer::of(&folder.join("certs"), AGENCY).map(Arc::new));
     let issuer = issuer.transpose().map_err(|e| e.to_string())?;

@@ -132,8 +132,8 @@ impl Proposer {
         let share =
             u32::try_from(bytes).ok().and_then(|bytes| self.room.clone().try_acquire_many_owned(bytes).ok());
         let share = share.ok_or_else(|| self.overloaded())?;
-        let ticket =
-            self.delay.ticket(writes_of(&command), self.max_wait).ok_or_else(|| self.overloaded())?;
+        let max_wait = if may_shed(&command) { self.max_wait } else { Duration::MAX };
+        let ticket = self.delay.ticket(writes_of(&command), max_wait).ok_or_else(|| self.overloaded())?;
         if self.prefetcher.is_worthwhile() {
             let _stage = trace::enter(Stage::Disk);
             // Boxed, because it would otherwise enlarge the future of every write.
@@ -172,6 +172,11 @@ fn stopping() -> ProposeError {
 /// The node stopped, or aborted the write.
 fn unanswered() -> ProposeError {
     ProposeError::Unknown("the node stopped while the write was in progress".to_owned())
+}
+
+/// False for the commands that count toward an agency's limits, because the call that needs them has already been admitted.
+pub(super) fn may_shed(command: &Command) -> bool {
+    !matches!(command.op, Some(Op::ReserveCalls(_) | Op::ChargeGuesses(_) | Op::CountReads(_)))
 }
 
 /// The number of records that a command writes, which determines how long it takes.

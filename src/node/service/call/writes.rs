@@ -20,6 +20,7 @@ use tonic::Status;
 use super::{Call, until};
 use crate::raft::Error;
 use crate::service::access_record::AccessRecordBuilder;
+use crate::service::budget::Charge;
 use crate::service::caller::Caller;
 use crate::service::dispatch::IMPORT;
 use crate::service::refusal::{self, WriteRequest};
@@ -57,14 +58,14 @@ impl Call {
         self.shared.record_gateway(self.method, &self.connection, &audit)?;
         let written = match self.check_budgets(&mut command).await {
             Err(why) => Err(why),
-            Ok(()) if audit.has_no_history => {
+            Ok(charge) if audit.has_no_history => {
                 // Spawned, so that the write is audited even if the caller disconnects.
                 let (shared, connection, method) =
                     (self.shared.clone(), self.connection.clone(), self.method);
                 let deadline = self.deadline;
                 let writing = tokio::spawn(trace::inherit(async move {
                     let written = until(deadline, shared.node.write(*command, deadline)).await;
-                    let written = written.and_then(|written| Ok(written?));
+                    let written = written.and_then(|written| charge.settle(written));
                     shared.record_write(
                         method,
                         &connection,
@@ -76,8 +77,11 @@ impl Call {
                 }));
                 return writing.await.unwrap_or_else(|_| Err(status::stopping()));
             }
-            Ok(()) if self.method == IMPORT => self.write_with_backpressure(&command).await,
-            Ok(()) => self.within(self.writing(&command, self.deadline)).await,
+            Ok(charge) if self.method == IMPORT => self.write_with_backpressure(&command, charge).await,
+            Ok(charge) => self
+                .in_time(self.writing(&command, self.deadline))
+                .await
+                .and_then(|written| charge.settle(written)),
         };
         let asked = written.as_ref().ok().and_then(|reply| WriteRequest::to_redact(&command, reply));
         match (written, asked) {
@@ -157,13 +161,12 @@ impl Call {
 
     /// If the caller is an authenticated agency, checks its guess budget, charges its quota, and marks the command as requiring
     /// authorization.
-    async fn check_budgets(&self, command: &mut Command) -> Result<(), Status> {
-        let Caller::Known(Principal::Agency(id)) = self.caller() else { return Ok(()) };
+    async fn check_budgets(&self, command: &mut Command) -> Result<Charge, Status> {
+        let Caller::Known(Principal::Agency(id)) = self.caller() else { return Ok(Charge::default()) };
         Box::pin(self.check_guess_budget(command)).await?;
         let policies = self.shared.node.policies()?;
-        self.charge_quota(policies.agency(id), command.writes().len().max(1) as u64).await?;
         command.licensed = true;
-        Ok(())
+        self.charge_quota(policies.agency(id), command.writes().len().max(1) as u64).await
     }
 
     /// Copies the call for work that continues without the caller. The copy has the default deadline and no permits.
@@ -174,15 +177,14 @@ impl Call {
             connection: self.connection.clone(),
             method: self.method,
             correlated: self.correlated,
-            _permit: None,
-            _share: None,
+            ticket: None,
             _caller: None,
         })
     }
 
     /// Proposes an import chunk, and retries while the leader is overloaded. This applies backpressure instead of failing the
     /// stream. Each retry gets a new deadline, because the leader has not accepted any part of the write yet.
-    async fn write_with_backpressure(&self, command: &Command) -> Result<Reply, Status> {
+    async fn write_with_backpressure(&self, command: &Command, charge: Charge) -> Result<Reply, Status> {
         let limits = &self.shared.limits;
         let gives_up = Instant::now() + Duration::from_millis(limits.max_deadline_ms);
         loop {
@@ -192,7 +194,7 @@ impl Call {
                     let _stage = trace::enter(Stage::Queue);
                     sleep(retry_after).await;
                 }
-                outcome => return Ok(outcome?),
+                outcome => return charge.settle(outcome),
             }
         }
     }

@@ -45,6 +45,7 @@ use dancu_proto::DESCRIPTORS;
 use dancu_runtime::machine::now_ms;
 use hyper::header::{ALLOW, CONNECTION, CONTENT_LENGTH, DATE, EXPECT, HOST, HeaderName, HeaderValue};
 use hyper::{HeaderMap, Method, Request, Response, StatusCode, Version};
+use tokio::time::Instant;
 use tonic::Status;
 use tonic::body::Body;
 
@@ -63,6 +64,7 @@ pub(super) async fn answer(
     calls: &Dispatcher,
     connection: &Arc<ConnectionContext>,
     request: Request<Body>,
+    arrived: Instant,
 ) -> Response<Body> {
     let (head, body) = request.into_parts();
     let (is_http_2, is_head) = (head.version == Version::HTTP_2, head.method == Method::HEAD);
@@ -72,7 +74,7 @@ pub(super) async fn answer(
         let why = "over HTTP/2 this server does not send 100 Continue: repeat the request without Expect";
         error::refusal(StatusCode::EXPECTATION_FAILED, why)
     } else {
-        route(calls, connection, Request::from_parts(head, Body::new(body.clone()))).await
+        route(calls, connection, Request::from_parts(head, Body::new(body.clone())), arrived).await
     };
     let is_complete = body.finish(expects_continue).await;
     let headers = response.headers_mut();
@@ -93,6 +95,7 @@ async fn route(
     calls: &Dispatcher,
     connection: &Arc<ConnectionContext>,
     request: Request<Body>,
+    arrived: Instant,
 ) -> Response<Body> {
     // RFC 9112, section 3.2.
     let hosts = request.headers().get_all(HOST).iter().count();
@@ -111,7 +114,7 @@ async fn route(
             Err(refused) => error::refused(&refused),
         },
         "/openapi.json" | "/descriptors.binpb" | KEYS_PATH => not_allowed("GET, HEAD"),
-        _ if request.method() == Method::POST => call(calls, connection, request).await,
+        _ if request.method() == Method::POST => call(calls, connection, request, arrived).await,
         _ if dispatch::streams(path).is_some() => not_allowed("POST"),
         _ => error::refusal(StatusCode::NOT_FOUND, "no such path; GET /openapi.json describes the methods"),
     }
@@ -129,6 +132,7 @@ async fn call(
     calls: &Dispatcher,
     connection: &Arc<ConnectionContext>,
     request: Request<Body>,
+    arrived: Instant,
 ) -> Response<Body> {
     let (mut head, body) = request.into_parts();
     let codec = match Codec::of(&head, calls.max_message_bytes) {
@@ -140,7 +144,7 @@ async fn call(
     let response = match translated {
         Ok(()) => {
             let translate = if codec.streams { streaming::request } else { unary::request };
-            calls.call(connection, Request::from_parts(head, translate(body, codec.clone()))).await
+            calls.call(connection, Request::from_parts(head, translate(body, codec.clone())), arrived).await
         }
         Err(status) => status.into_http(),
     };

@@ -16,7 +16,7 @@ use super::envelope::{Envelope, PREFIX, too_long};
 use super::{error, gzip};
 use crate::service::status;
 
-/// Translates the request body into that of a gRPC request. Nothing is read before the call is admitted.
+/// Translates the request body into that of a gRPC request. Nothing is read before admission control asks for it.
 pub fn request(body: Body, codec: Arc<Codec>) -> Body {
     Body::new(StreamBody::new(stream::once(framed(body, codec))))
 }

@@ -53,7 +53,7 @@ async fn attributes(
     call.access_record.set_fields(&fields);
     Ok(ReadPersonAttributesResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),
-        person: Some(view.shown(access::part(person, &fields), request.options.as_ref())),
+        person: Some(view.shown(access::part(*person, &fields), request.options.as_ref())),
         resolution: Some(resolution),
         standing: standing.into(),
         receipt: None,
@@ -75,7 +75,7 @@ async fn attribute_set(
     Ok(ReadAttributeSetResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),
         set: Some(set),
-        person: Some(view.shown(access::part(person, &fields), request.options.as_ref())),
+        person: Some(view.shown(access::part(*person, &fields), request.options.as_ref())),
         resolution: Some(resolution),
         standing: standing.into(),
         receipt: None,

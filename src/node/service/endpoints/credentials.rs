@@ -80,7 +80,7 @@ async fn held(call: &Lookup, request: ReadCredentialsRequest) -> Result<ReadCred
     call.access_record.set_fields(&[PersonField::Credentials]);
     let meta = Some(call.meta_of_read(&view, person.record_revision));
     // A verdict can depend on a document that the caller may not see.
-    let credentials = view.licence().visible(person.clone()).credentials;
+    let credentials = view.licence().visible((*person).clone()).credentials;
     let today = date::day_in_viet_nam(now_ms());
     let verdict = |document| {
         let verdict = credential::verdict_for(&person, document, &today);

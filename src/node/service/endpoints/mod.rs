@@ -52,7 +52,7 @@ macro_rules! answer {
         pending.finish(position).map(tonic::Response::new)
     }};
     (write, $shared:ident, $request:ident, $function:expr) => {{
-        let call = $shared.admit(&$request)?;
+        let call = $shared.begin(&$request)?;
         let writing = {
             let mut request = $request.into_inner();
             crate::service::write::one(&call, request.context.take(), request, $function)?
@@ -106,7 +106,7 @@ use super::dispatch::{self, Dispatcher};
 use super::{ServeError, Shared};
 
 /// Implements all generated services. The orphan rule requires a type of this crate.
-struct Api(Arc<Shared>);
+pub(super) struct Api(pub Arc<Shared>);
 
 impl Deref for Api {
     type Target = Arc<Shared>;

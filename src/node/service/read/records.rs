@@ -100,6 +100,10 @@ impl Records {
         Self { state: self.state.of_fields(fields.and(Fields::IDENTITY)), ..self }
     }
 
+    pub fn accepting_summaries(self) -> Self {
+        Self { state: self.state.accepting_summaries(), ..self }
+    }
+
     /// The revision of the newest state.
     pub fn newest_revision(&self) -> u64 {
         self.newest().revision()

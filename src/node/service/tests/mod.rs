@@ -42,8 +42,8 @@ use dancu_store::receipt::KeySet;
 struct Open;
 
 impl dispatch::Gatekeeper for Open {
-    fn check_capacity(&self, _: &str, _: &Caller) -> Result<(), Status> {
-        Ok(())
+    fn admission(&self) -> Option<&super::admission::Admission> {
+        None
     }
 
     fn serves(&self, _: RequiredRole, _: &HeaderMap) -> Result<(), Status> {

@@ -15,7 +15,7 @@ const OVERHEAD: usize = size_of::<LogEntry>();
 /// Consecutive entries, up to the last of the log.
 pub(super) struct Cache {
     entries: VecDeque<LogEntry>,
-    bytes: usize,
+    pub(super) bytes: usize,
     limit: usize,
 }
 

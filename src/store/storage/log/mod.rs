@@ -270,6 +270,13 @@ impl LogStore {
         self.shared().table.files()
     }
 
+    /// The memory of the cache and the memtables, in bytes.
+    #[doc(hidden)]
+    pub fn memory(&self) -> u64 {
+        let cached = self.shared().queue.lock().cache.bytes;
+        cached as u64 + self.shared().table.memory()
+    }
+
     /// An estimate of the size in bytes of the entries up to and including `index`. It covers the entries found when the log was
     /// opened, and may omit later ones.
     pub fn bytes_upto(&self, index: u64) -> u64 {

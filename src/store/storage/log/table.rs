@@ -171,6 +171,16 @@ impl Table {
         crate::storage::files::tables_of(&self.db)
     }
 
+    /// The memory of the memtables, in bytes.
+    pub(super) fn memory(&self) -> u64 {
+        let bytes = |name| {
+            self.db
+                .property_int_value_cf(self.db.cf_handle(name)?, rocksdb::properties::SIZE_ALL_MEM_TABLES)
+                .ok()?
+        };
+        [LOG, META].into_iter().filter_map(bytes).sum()
+    }
+
     /// An estimate of the bytes that a range of entries takes in table files.
     pub(super) fn size_of(&self, range: Range<u64>) -> u64 {
         let (from, to) = (range.start.to_be_bytes(), range.end.max(range.start).to_be_bytes());

@@ -13,7 +13,7 @@ use super::tables::{
     Row, Table, expiry_key, id_key, id_of, shared_part, split_expiry_key, split_superseded_key,
     superseded_key,
 };
-use super::{generation, projection, receive};
+use super::{generation, partial, receive};
 use crate::storage::{codec, data_dir};
 
 /// Decodes the bytes as a value of each table.
@@ -34,7 +34,7 @@ pub fn rows(bytes: &[u8]) {
             assert_eq!(again.expect("its own encoding decodes"), position);
         }
         if let Some(whole) = row::<PersonRow>(bytes) {
-            let part = projection::decode(bytes, Fields::IDENTITY).expect("a part of a valid row decodes");
+            let part = partial::decode(bytes, Fields::IDENTITY).expect("a part of a valid row decodes");
             assert_eq!(part.written_at_ms, whole.written_at_ms);
             let ids =
                 |row: &PersonRow| row.person.as_ref().map(|p| (p.uid, p.record_revision, p.merged_into));

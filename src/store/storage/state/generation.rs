@@ -25,14 +25,13 @@ use rocksdb::{
 use super::OnStall;
 use super::feed::RecentScans;
 use super::guess_filter::GuessFilter;
-use super::id_index::IdIndex;
 use super::options::{self, Rocks, StateOptions};
 use super::position::{FirstRevision, Position};
+use super::projection::{Projection, Source};
 use super::row_cache::RowCache;
 use super::rows::Written;
 use super::tables::{
-    GUESSES, IN_MEMORY_POLICIES, PERSONAL_IDS, Row, Table, history_key, holder_key, holder_prefix, id_key,
-    personal_id_key,
+    GUESSES, IN_MEMORY_POLICIES, Row, Table, history_key, holder_key, holder_prefix, id_key, personal_id_key,
 };
 use super::unseal::Unsealing;
 use crate::storage::error::StorageError;
@@ -174,8 +173,8 @@ pub(super) struct Generation {
     lookups: ReadOptions,
     /// The same for lookups that must not use the disk.
     cached_lookups: ReadOptions,
-    row_cache: RowCache,
-    pub(super) id_index: IdIndex,
+    pub(super) row_cache: RowCache,
+    pub(super) projection: Projection,
     guess_filter: GuessFilter,
     /// Caches the last revision at a point in time. Only past times are added, so the results never change.
     pub(super) instants: Cache<u64, u64>,
@@ -253,7 +252,7 @@ impl Generation {
             unsealing: Unsealing::new(&options.keyring),
             lookups: ReadOptions::default(),
             cached_lookups: limited(ReadOptions::default(), true),
-            id_index: IdIndex::new(options.block_cache_bytes),
+            projection: Projection::new(options.projection_bytes),
             row_cache: RowCache::new(options.block_cache_bytes / ROW_CACHE_DIVISOR),
             guess_filter: GuessFilter::new(),
             instants: Cache::new(LOOKUP_CACHE_ENTRIES),
@@ -261,7 +260,9 @@ impl Generation {
             recent_scans: RecentScans::default(),
             first: RwLock::default(),
         });
-        generation.begin_at(generation.position()?.first);
+        let position = generation.position()?;
+        generation.begin_at(position.first);
+        generation.projection.plan_for(position.counters.persons);
         if let Some(next) = generation.load_guesses(GUESSES)? {
             let (weak, thread) = (Arc::downgrade(&generation), std::thread::Builder::new());
             let started =
@@ -401,8 +402,8 @@ impl Generation {
 
     /// The row of a personal id.
     pub fn personal_id(&self, number: &str) -> Result<Option<PersonalIdRow>, StorageError> {
-        self.id_index
-            .get(number.as_bytes())
+        self.projection
+            .personal_id(number)
             .map_or_else(|| self.row(&personal_id_key(number)), |row| Ok(Some(row)))
     }
 
@@ -505,9 +506,7 @@ impl Generation {
         }
         for (table, key, value) in written.rows() {
             self.row_cache.update(table, key, value);
-            if let Some(number) = key.strip_prefix(PERSONAL_IDS).filter(|_| table == Table::Alias) {
-                self.id_index.update(number, value);
-            }
+            self.projection.put(table, key, value, Source::Write);
             if let Some(value) = value.filter(|_| table == Table::Policy) {
                 self.update_guess_filter(key, value)?;
             }

@@ -58,9 +58,9 @@
 //! A lookup key resolves to the person who had it at the view's revision (see `resolve`). A canceled number still resolves to
 //! its former holder. If a record was merged into another, its keys resolve to the surviving record.
 //!
-//! A lookup by personal id reads one block from the disk: the ids are in memory (see `id_index` and `warm_up`), and so is the index
-//! of the `person` table (see `options`). No read waits for the disk on a thread that serves calls or Raft
-//! (`dancu_runtime::reads`), and batches, decisions and applied entries have many reads in flight (see `prefetch`).
+//! Most verifications read no table (see `projection`). Any other lookup by personal id reads one block from the disk: the ids
+//! are in memory, and so is the index of the `person` table (see `options`). No read waits for the disk on a thread that serves
+//! calls or Raft (`dancu_runtime::reads`), and batches, decisions and applied entries have many reads in flight (see `prefetch`).
 //!
 //! Recently read records and personal ids are cached (see `row_cache`). An agency may make only a limited number of failed
 //! verification attempts about one person (its *guess budget*), and an in-memory filter tracks the exhausted budgets (see
@@ -112,13 +112,14 @@ mod find;
 pub mod fuzz;
 mod generation;
 mod guess_filter;
-mod id_index;
 mod install;
 mod instant;
 pub mod load;
+mod memory;
 mod open;
 mod options;
 mod outlook;
+mod partial;
 mod position;
 mod prefetch;
 mod projection;
@@ -170,6 +171,8 @@ pub use self::falsify::{Wrong, falsify};
 pub use self::feed::{ChangeScan, ScanLimit};
 pub use self::find::NameCursor;
 pub use self::generation::{look, look_with};
+#[doc(hidden)]
+pub use self::memory::Memory;
 pub use self::options::{StateObserver, StateOptions};
 #[doc(hidden)]
 pub use self::outlook::Outlook;

@@ -44,9 +44,10 @@ use crate::storage::sealing::Keyring;
 /// Settings of the state store. All sizes are in bytes.
 #[derive(Clone, Debug)]
 pub struct StateOptions {
-    /// Memory for table blocks, including most indexes and filters. The index of personal ids may take as much again. Default
-    /// 256 MiB.
+    /// Memory for table blocks, including most indexes and filters. Default 256 MiB.
     pub block_cache_bytes: usize,
+    /// Maximum memory for what verifications need to know about every person. Default 256 MiB.
+    pub projection_bytes: usize,
     /// The size at which a table's memtable is flushed, together with those of all other tables. Default 32 MiB. Personal numbers
     /// arrive in random order, so with a smaller memtable they are merged with those on disk more often, which costs more than
     /// searching a larger memtable. 64 MiB is no faster.
@@ -65,6 +66,7 @@ impl Default for StateOptions {
     fn default() -> Self {
         Self {
             block_cache_bytes: 256 << 20,
+            projection_bytes: 256 << 20,
             memtable_bytes: 32 << 20,
             max_open_files: 512,
             background_jobs: 2,
@@ -108,6 +110,9 @@ impl StateObserver for () {
 /// bytes, against 171.8 at zstd's default level (`tests::size`). The time saved was not measured separately.
 const ZSTD_LEVEL: i32 = 1;
 
+/// All tables are also flushed when their memtables together reach the size of this many full ones.
+const MEMTABLE_BUDGET: usize = 4;
+
 /// Bits per key of the Bloom filters. One in a hundred absent keys passes.
 const FILTER_BITS: f64 = 10.0;
 
@@ -120,7 +125,7 @@ const TRAINING_BYTES: i32 = 100 * DICTIONARY_BYTES;
 /// The RocksDB options that all tables have in common, and their block cache.
 pub(super) struct Rocks {
     common: Options,
-    cache: Cache,
+    pub cache: Cache,
 }
 
 impl Deref for Rocks {
@@ -207,6 +212,7 @@ pub(super) fn rocks(options: &StateOptions) -> Rocks {
     // All tables are flushed together, so that after a crash they are the state after some entry.
     rocks.set_atomic_flush(true);
     rocks.set_write_buffer_size(options.memtable_bytes);
+    rocks.set_db_write_buffer_size(MEMTABLE_BUDGET * options.memtable_bytes);
     // One in use, and two being flushed.
     rocks.set_max_write_buffer_number(3);
     rocks.set_compression_type(DBCompressionType::Lz4);

@@ -44,8 +44,8 @@ pub enum Resolved {
 }
 
 impl Resolved {
-    fn found(row: PersonRow, resolution: KeyResolution) -> Self {
-        Self::Found { row: Box::new(row), resolution }
+    fn found(row: Box<PersonRow>, resolution: KeyResolution) -> Self {
+        Self::Found { row, resolution }
     }
 }
 
@@ -68,20 +68,20 @@ impl StateView {
     }
 
     fn resolve_uid(&self, uid: u64) -> Result<Resolved, ReadError> {
-        let Some(row) = self.person(uid)? else { return Ok(Resolved::NotFound) };
+        let Some(row) = self.boxed_person(uid)? else { return Ok(Resolved::NotFound) };
         let row = self.survivor(row)?;
         let merged_from = if record(&row)?.uid == uid { 0 } else { uid };
         Ok(Resolved::found(row, KeyResolution { merged_from, ..KeyResolution::default() }))
     }
 
     /// Follows merges as of this view: returns the record itself, or the record that it was ultimately merged into.
-    fn survivor(&self, mut row: PersonRow) -> Result<PersonRow, ReadError> {
+    fn survivor(&self, mut row: Box<PersonRow>) -> Result<Box<PersonRow>, ReadError> {
         let lost = || {
             StorageError::corrupt(Table::Person.row(), "it is missing although a record was merged into it")
         };
         // A record is merged only once and into a record in use, so the loop ends.
         while let uid @ 1.. = record(&row)?.merged_into {
-            row = self.person(uid)?.ok_or_else(lost)?;
+            row = self.boxed_person(uid)?.ok_or_else(lost)?;
         }
         Ok(row)
     }
@@ -91,7 +91,7 @@ impl StateView {
         // Search from the newest holder to the oldest, because some merges may have happened after this view.
         let earlier = alias.earlier_uids.iter().rev().copied();
         for uid in iter::once(alias.person_uid).chain(earlier) {
-            let Some(row) = self.person(uid)? else { continue };
+            let Some(row) = self.boxed_person(uid)? else { continue };
             let Some(mut resolution) = held(record(&row)?, number) else { continue };
             let first = alias.earlier_uids.first().copied().unwrap_or(uid);
             resolution.merged_from = if first == uid { 0 } else { first };
@@ -106,7 +106,7 @@ impl StateView {
         Ok(match (holders.len(), holders.pop()) {
             (1, Some(row)) => {
                 let merged_from = self.handed_on(alias, record(&row)?.uid)?;
-                Resolved::found(row, KeyResolution { merged_from, ..KeyResolution::default() })
+                Resolved::found(Box::new(row), KeyResolution { merged_from, ..KeyResolution::default() })
             }
             (_, Some(_)) => Resolved::Ambiguous,
             (_, None) => Resolved::NotFound,
@@ -138,8 +138,8 @@ impl StateView {
         let mut merged = Vec::new();
         for uid in earlier.into_iter().filter(|uid| *uid != person.uid) {
             // It may have been merged into another record.
-            let Some(row) = self.person(uid)? else { continue };
-            if record(&self.survivor(row)?)?.uid == person.uid {
+            let Some(row) = self.boxed_person(uid)? else { continue };
+            if record(&*self.survivor(row)?)?.uid == person.uid {
                 merged.push(uid);
             }
         }
@@ -157,9 +157,9 @@ impl StateView {
             if !row.handed_on {
                 continue;
             }
-            let Some(merged) = self.person(uid)? else { continue };
+            let Some(merged) = self.boxed_person(uid)? else { continue };
             let merged_at = record(&merged)?.record_revision;
-            if uid != holder && record(&self.survivor(merged)?)?.uid == holder {
+            if uid != holder && record(&*self.survivor(merged)?)?.uid == holder {
                 merged_into_it.push((merged_at, uid));
             }
         }

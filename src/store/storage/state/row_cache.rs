@@ -72,6 +72,11 @@ impl RowCache {
         Self(Cache::with_weighter(bytes / AVERAGE_ROW_BYTES, bytes as u64, Bytes))
     }
 
+    /// The memory in use.
+    pub fn bytes(&self) -> u64 {
+        self.0.weight()
+    }
+
     /// The value of a row, or a reservation for it.
     pub fn get(&self, table: Table, key: &[u8]) -> Result<Arc<[u8]>, Missing<'_>> {
         let Some(place) = cache_key(table, key) else { return Err(Missing(None)) };

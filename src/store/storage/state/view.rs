@@ -33,8 +33,8 @@ use dancu_runtime::reads;
 use rocksdb::{DBRawIterator, ReadOptions};
 
 use super::generation::Generation;
+use super::partial;
 use super::position::{FirstRevision, Position};
-use super::projection;
 use super::tables::{
     Row, Table, audit_log_key, consents_of, holder_key, holder_prefix, id_key, id_of, policy_key,
     receipt_keys_key, shared_part,
@@ -102,6 +102,8 @@ pub struct StateView {
     level: u32,
     /// The fields to decode of a current record.
     pub(super) fields: Fields,
+    /// True if the summary of a record may stand in for it.
+    accepts_summaries: bool,
     policies: Arc<Policies>,
 }
 
@@ -110,7 +112,16 @@ impl StateView {
         let Counters { revision, time_ms, level, .. } = position.counters;
         let policies = position.policies.clone();
         let log_index = position.index().unwrap_or(0);
-        Self { generation, revision, log_index, time_ms, level, fields: Fields::ALL, policies }
+        Self {
+            generation,
+            revision,
+            log_index,
+            time_ms,
+            level,
+            fields: Fields::ALL,
+            accepts_summaries: false,
+            policies,
+        }
     }
 
     /// All agencies, procedures and policies at the creation of the view. Always the current ones, even for a view of the past.
@@ -194,7 +205,7 @@ impl StateView {
 
     /// Decodes a current or historical row, and converts its record to this view's cluster version.
     pub(super) fn decoded(&self, value: &[u8]) -> Result<PersonRow, StorageError> {
-        projection::decode(value, self.fields).map(|row| self.converted(row))
+        partial::decode(value, self.fields).map(|row| self.converted(row))
     }
 
     fn converted(&self, row: PersonRow) -> PersonRow {
@@ -242,6 +253,14 @@ impl StateView {
     /// The same view with only these fields and those that identify a record. Other fields may be missing in its records.
     pub fn of_fields(self, fields: Fields) -> Self {
         Self { fields, ..self }
+    }
+
+    /// The same view for a reader that needs neither the house and street of an address, nor the date of the last move, nor the
+    /// metadata of a row. It is served from the projection if that has the view's fields.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn accepting_summaries(self) -> Self {
+        Self { accepts_summaries: true, ..self }
     }
 
     /// The fields that this view decodes.
@@ -296,13 +315,24 @@ impl StateView {
     /// # Errors
     /// See [`ReadError`].
     pub fn person(&self, uid: u64) -> Result<Option<PersonRow>, ReadError> {
+        Ok(self.boxed_person(uid)?.map(|row| *row))
+    }
+
+    /// Like [`StateView::person`]. A row has more than a kilobyte, which every move would otherwise copy.
+    pub(super) fn boxed_person(&self, uid: u64) -> Result<Option<Box<PersonRow>>, ReadError> {
+        if self.accepts_summaries
+            && let Some(row) = self.generation.projection.person(uid, self.fields)
+            && version_of(&row)?.1 <= self.revision
+        {
+            return self.unless_compacted(Some(row));
+        }
         let value = self.generation.value(Table::Person, &id_key(uid))?;
-        let version = match value.map(|value| projection::decode(&value, self.fields)).transpose()? {
+        let version = match value.map(|value| partial::decode(&value, self.fields)).transpose()? {
             Some(row) if version_of(&row)?.1 <= self.revision => Some(row),
             Some(_) => reads::cache_first(|| self.earlier(uid, self.revision, 1, usize::MAX))?.0.pop(),
             None => None,
         };
-        self.unless_compacted(version.map(|row| self.converted(row)))
+        self.unless_compacted(version.map(|row| Box::new(self.converted(row))))
     }
 
     /// The versions of a record, newest first, and whether there are older ones. Returns at most `limit` versions, and stops

@@ -1,5 +1,5 @@
 //! Prepares a generation for fast lookups after it has become the live one. It opens the table files, which reads their indexes,
-//! and then loads the index of personal ids (see `id_index`).
+//! and then loads the `projection`: first the personal ids, and then the summaries.
 //!
 //! A large database is prepared in the background. Lookups do not wait for that, but take more disk reads until it is done.
 
@@ -12,11 +12,12 @@ use dancu_runtime::reads;
 use rocksdb::ReadOptions;
 
 use super::generation::{Generation, RawRow};
+use super::projection::{BYTES_PER_PERSON, Source};
 use super::tables::{PERSONAL_IDS, Table};
 use crate::storage::error::StorageError;
 
-/// The number of personal ids that one step loads.
-pub(super) const IDS_AT_ONCE: usize = 4096;
+/// The number of rows that one step loads.
+pub(super) const ROWS_AT_ONCE: usize = 4096;
 
 /// The number of table files that RocksDB opens by itself when it opens a database.
 const OPENED_BY_ROCKSDB: usize = 16;
@@ -32,16 +33,18 @@ pub(super) struct WarmUp {
 enum Step {
     /// Open the files of a table that contain this key.
     Open(Table, Vec<u8>),
-    /// Load personal ids from this key on.
-    Load(Vec<u8>),
+    /// Load the rows of a table from this key on.
+    Load(Table, Vec<u8>),
 }
 
 impl WarmUp {
     /// Starts the preparation. A small database is prepared when this returns. A failure only makes lookups slower.
     pub fn start(generation: &Arc<Generation>, max_open_files: i32) -> Self {
         let stop = Arc::<AtomicBool>::default();
+        let ids = Step::Load(Table::Alias, PERSONAL_IDS.to_vec()).take(generation);
+        let summaries = Step::Load(Table::Person, Vec::new()).take(generation);
         // The last step is the first to be taken.
-        let mut steps = Vec::from_iter(Step::Load(PERSONAL_IDS.to_vec()).take(generation));
+        let mut steps: Vec<_> = summaries.into_iter().chain(ids).collect();
         steps.extend(files_to_open(generation, usize::try_from(max_open_files).unwrap_or(usize::MAX)));
         // Whether the node or this work finds a damaged file first must not depend on the timing of a real thread.
         #[cfg(any(test, feature = "test-util"))]
@@ -74,7 +77,8 @@ impl Drop for WarmUp {
 }
 
 fn take_all(mut steps: Vec<Step>, generation: &Generation, stop: &AtomicBool) {
-    let mut pace = Pace::default();
+    let (mut pace, projection) = (Pace::default(), &generation.projection);
+    projection.is_loading.store(!projection.is_full(Table::Person), Ordering::Relaxed);
     while let Some(step) = steps.pop() {
         pace.rest_blocking();
         if stop.load(Ordering::Relaxed) {
@@ -82,12 +86,13 @@ fn take_all(mut steps: Vec<Step>, generation: &Generation, stop: &AtomicBool) {
         }
         steps.extend(pace.piece(|| step.take(generation)));
     }
-    if generation.id_index.is_full() {
+    projection.is_loading.store(false, Ordering::Relaxed);
+    if projection.is_full(Table::Person) {
         tracing::info!(
-            "some personal IDs do not fit into memory: raise storage.block_cache_mb for faster lookups"
+            "verifications read from disk: to serve them from memory, raise storage.projection_mb to {BYTES_PER_PERSON} bytes per person"
         );
     } else {
-        tracing::info!("the index of personal IDs is in memory");
+        tracing::info!(people = projection.people(), bytes = projection.bytes(), "loaded the projection");
     }
 }
 
@@ -113,20 +118,27 @@ impl Step {
         };
         let next = reads::waiting(|| match self {
             Self::Open(table, key) => rows(table, &key).next().transpose().map(|_| None),
-            Self::Load(from) => load(generation, rows(Table::Alias, &from)),
+            Self::Load(table, _) if generation.projection.is_full(table) => Ok(None),
+            Self::Load(table, from) => load(generation, table, rows(table, &from)),
         });
         next.inspect_err(|error| tracing::warn!(%error, "reading ahead failed: lookups stay slower")).ok()?
     }
 }
 
-fn load(generation: &Generation, rows: impl Iterator<Item = RawRow>) -> Result<Option<Step>, StorageError> {
+fn load(
+    generation: &Generation,
+    table: Table,
+    rows: impl Iterator<Item = RawRow>,
+) -> Result<Option<Step>, StorageError> {
     for (loaded, row) in rows.enumerate() {
         let (key, value) = row?;
-        let Some(number) = key.strip_prefix(PERSONAL_IDS) else { break };
-        if loaded == IDS_AT_ONCE {
-            return Ok((!generation.id_index.is_full()).then(|| Step::Load(key.into())));
+        if table == Table::Alias && !key.starts_with(PERSONAL_IDS) {
+            break;
         }
-        generation.id_index.load(number, &value);
+        if loaded == ROWS_AT_ONCE {
+            return Ok(Some(Step::Load(table, key.into())));
+        }
+        generation.projection.put(table, &key, Some(&value), Source::Load);
     }
     Ok(None)
 }

@@ -6,6 +6,7 @@ status-receiving-snapshot = it receives a snapshot and has { $percent } % of { $
 status-voter-change = the voters change from { $before } to { $after }: until that is finished, writes need a majority of both
 status-task-backup = it writes the whole state to the backup: { $percent } % of { $size }
 status-task-snapshot = it makes a snapshot: { $percent } % of { $size }
+status-task-projection = it is loading people into memory: { $percent } % of { $size }
 status-task-statistics = it counts people for statistics: { $percent } % of { $size }
 status-audit-backlog = an audit backlog of { $count } records exists only on this node, the oldest for { $seconds } s
 status-audit-backlog-known = an audit backlog of at least { $count } records has not been copied from this node

@@ -6,6 +6,7 @@ status-receiving-snapshot = nút đang nhận một ảnh chụp dữ liệu, đ
 status-voter-change = các nút biểu quyết đang đổi từ { $before } sang { $after }: cho đến khi xong, mỗi lượt ghi cần đa số của cả hai nhóm
 status-task-backup = nút đang ghi toàn bộ trạng thái vào bản sao lưu: { $percent } % của { $size }
 status-task-snapshot = nút đang tạo một ảnh chụp dữ liệu: { $percent } % của { $size }
+status-task-projection = nút đang nạp dữ liệu người dân vào bộ nhớ: { $percent } % của { $size }
 status-task-statistics = nút đang đếm người để lập thống kê: { $percent } % của { $size }
 status-audit-backlog = { $count } bản ghi truy cập chỉ có trên nút này, bản cũ nhất đã { $seconds } giây
 status-audit-backlog-known = ít nhất { $count } bản ghi truy cập chưa được sao chép từ nút này

@@ -76,7 +76,7 @@ pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64
     let person = match key.key {
         // A uid identifies one record, even if that record has been merged.
         Some(Key::PersonUid(uid)) => view.record(uid, "key")?,
-        _ => view.single_person(key, "key")?.person,
+        _ => *view.single_person(key, "key")?.person,
     };
     let mut uids = view.merged_into(&person)?;
     uids.push(person.uid);

@@ -20,7 +20,7 @@ pub async fn one(call: &Lookup, request: ReadPersonRequest) -> Result<ReadPerson
     let view = call.read(request.options.as_ref(), Licence::may_read_whole).await?;
     let ResolvedPerson { person, resolution, standing } = call.single_person(&view, &key, "key").await?;
     let meta = call.meta_of_read(&view, person.record_revision);
-    let person = view.shown(person, request.options.as_ref());
+    let person = view.shown(*person, request.options.as_ref());
     Ok(ReadPersonResponse {
         meta: Some(meta),
         person: Some(person),
@@ -72,7 +72,7 @@ pub async fn history(
     let person = match &key.key {
         // A uid identifies one record, even a merged one. Any other key resolves to the person's surviving record.
         Some(Key::PersonUid(uid)) => view.record(*uid, "key")?,
-        _ => call.single_person(&view, &key, "key").await?.person,
+        _ => *call.single_person(&view, &key, "key").await?.person,
     };
     let meta = call.meta_of_read(&view, person.record_revision);
     let standing = view.standing(&person)?.into();
@@ -127,7 +127,7 @@ fn result(
 ) -> Result<PersonResult, Status> {
     Ok(match view.admit_fetched(Some(key), fetched, field)? {
         Ok(ResolvedPerson { person, resolution, standing }) => {
-            let result = Some(person_result::Result::Person(view.shown(person, options)));
+            let result = Some(person_result::Result::Person(view.shown(*person, options)));
             PersonResult { result, resolution: Some(resolution), standing: standing.into() }
         }
         Err(missing) => {

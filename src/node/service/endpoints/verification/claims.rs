@@ -26,7 +26,7 @@ pub async fn verify(call: &Lookup, request: &mut VerifyRequest) -> Result<Verify
     let need = |licence: &Licence| licence.may_verify_some(&subject.claims, field);
     let view = call.read(request.options.as_ref(), need).await?;
     card::keep_permitted(subject, from_card, view.licence());
-    let view = view.of_fields(matching::fields_of(&subject.claims));
+    let view = view.for_claims(subject.claims.iter());
     let (mut answer, wrong) = answer(call, &view, subject).await?;
     answer.guesses = charge_wrong_claims(call, &view, wrong).await?;
     Ok(answer)
@@ -68,7 +68,7 @@ pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<
     let need = |licence: &Licence| licence.may_verify_some(claims(), "subjects");
     let view = call.read(options.as_ref(), need).await?;
     call.charge_quota(view.licence().agency(), subjects.len() as u64 - 1).await?;
-    let view = view.of_fields(matching::fields_of(claims()));
+    let view = view.for_claims(claims());
     let licence = view.licence().clone();
     let meta = call.meta_of_read(&view, 0);
     let access_record = call.access_record.clone();

@@ -3,6 +3,7 @@
 
 mod answers;
 mod check_write;
+mod costs;
 mod gateway;
 mod messages;
 mod officers;
@@ -81,9 +82,12 @@ impl Server {
 
     /// Serves a connection on which the caller is treated as the subject of this certificate.
     async fn licensed_with(&self, holder: Principal) -> Licensed {
+        self.licensed_within(holder, &LimitsConfig::default()).await
+    }
+
+    async fn licensed_within(&self, holder: Principal, limits: &LimitsConfig) -> Licensed {
         let stopping = CancellationToken::new();
-        let shared =
-            Shared::new(self.node.clone(), &LimitsConfig::default(), self.metrics.clone(), &stopping);
+        let shared = Shared::new(self.node.clone(), limits, self.metrics.clone(), &stopping);
         let calls = Arc::new(endpoints::all(&shared).unwrap());
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = format!("http://{}", listener.local_addr().unwrap());

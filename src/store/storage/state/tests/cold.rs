@@ -4,7 +4,7 @@
 use dancu_domain::level::CHANGES;
 use dancu_runtime::reads;
 
-use super::super::warm_up::IDS_AT_ONCE;
+use super::super::warm_up::ROWS_AT_ONCE;
 use super::super::{Commands, Decider, Making, counting_reads};
 use super::*;
 
@@ -44,7 +44,7 @@ fn commands_of(entry: &Entry) -> Commands {
 #[test]
 fn lookup_by_personal_id_reads_one_block_however_many_levels_there_are() {
     // More ids than are loaded before the store is open.
-    let people = u32::try_from(IDS_AT_ONCE).unwrap() + 1000;
+    let people = u32::try_from(ROWS_AT_ONCE).unwrap() + 1000;
     let (disk, mut log) = registered(people);
     let generation = disk.store.live().generation;
     generation.db().compact_range_cf(generation.table(Table::Person), None::<&[u8]>, None::<&[u8]>);

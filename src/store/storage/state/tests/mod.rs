@@ -11,6 +11,7 @@ mod guesses;
 mod history;
 mod install;
 mod merges;
+mod projection;
 mod property;
 mod requests;
 mod sealed;

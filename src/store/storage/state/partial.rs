@@ -28,18 +28,18 @@ pub(super) fn decode(value: &[u8], fields: Fields) -> Result<PersonRow, StorageE
     if fields == Fields::ALL {
         return PersonRow::from_value(value);
     }
-    let part = Projection { fields, of: PersonRow::default() };
+    let part = Partial { fields, of: PersonRow::default() };
     codec::decode_onto(PersonRow::TABLE.name(), value, part).map(|part| part.of)
 }
 
 /// A message of which some fields are decoded and the others are skipped.
 #[derive(Debug)]
-struct Projection<M> {
+struct Partial<M> {
     fields: Fields,
     of: M,
 }
 
-impl Message for Projection<PersonRow> {
+impl Message for Partial<PersonRow> {
     fn merge_field(
         &mut self,
         tag: u32,
@@ -49,8 +49,7 @@ impl Message for Projection<PersonRow> {
     ) -> Result<(), DecodeError> {
         match tag {
             PERSON => {
-                let mut part =
-                    Projection { fields: self.fields, of: self.of.person.take().unwrap_or_default() };
+                let mut part = Partial { fields: self.fields, of: self.of.person.take().unwrap_or_default() };
                 message::merge(wire_type, &mut part, buf, ctx)?;
                 self.of.person = Some(part.of);
                 Ok(())
@@ -73,7 +72,7 @@ impl Message for Projection<PersonRow> {
     }
 }
 
-impl Message for Projection<Person> {
+impl Message for Partial<Person> {
     fn merge_field(
         &mut self,
         tag: u32,
@@ -120,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn projection_has_only_the_chosen_fields() {
+    fn partial_record_has_only_the_chosen_fields() {
         let (row, fields) = (row(), Fields::IDENTITY.with(PersonField::BirthName));
         let whole = row.person.clone().unwrap();
         let expected = Person {

@@ -1,22 +1,15 @@
-//! An in-memory index from personal ids to uids, with which a lookup by personal id reads only the record from the disk.
+//! A compact map from personal ids to uids. An id whose row holds more than a uid, as after a merge, must be looked up.
 //!
 //! The first six digits of an id (province, gender and birth year) select a group. A group is a sorted list with one 64-bit entry
 //! per id, which holds the other six digits and the uid. A hundred million people therefore take less than a gigabyte.
-//!
-//! The index is exact, but may be incomplete: an id that it lacks is looked up in the `alias` table. It lacks an id if the
-//! background load has not reached it (see `warm_up`), if the memory limit was reached, or if its row holds more than a uid,
-//! as after a merge.
-//!
-//! The load reads rows that a concurrent write may replace. The writer therefore records every id that it writes, even one that
-//! must be looked up, and the load never changes an existing entry. Once the index has refused an id for lack of room, it refuses
-//! all new ids, because the load might otherwise add an outdated row for the refused one.
 
 use std::collections::BTreeMap;
 
 use dancu_proto::store::PersonalIdRow;
 use parking_lot::RwLock;
 
-use super::tables::Row;
+use super::super::tables::Row;
+use super::{Budget, Source};
 
 /// The number of digits in a personal id.
 const DIGITS: usize = 12;
@@ -34,21 +27,17 @@ const LOOK_UP: u64 = 0;
 /// Approximate memory of a group besides its entries.
 const GROUP_OVERHEAD: usize = 48;
 
-/// The index of one generation.
+#[derive(Default)]
 pub(super) struct IdIndex(RwLock<Groups>);
 
+#[derive(Default)]
 struct Groups {
     entries: BTreeMap<u64, Vec<u64>>,
-    /// The memory that may still be allocated, in bytes; `None` once an id was refused.
-    room: Option<usize>,
+    /// True once an id was refused.
+    is_full: bool,
 }
 
 impl IdIndex {
-    /// An empty index that takes at most about this much memory.
-    pub fn new(bytes: usize) -> Self {
-        Self(RwLock::new(Groups { entries: BTreeMap::new(), room: Some(bytes) }))
-    }
-
     /// The row of a personal id, if the index has it. `None` does not mean that there is no row.
     pub fn get(&self, number: &[u8]) -> Option<PersonalIdRow> {
         let (group, place) = split(number)?;
@@ -58,38 +47,29 @@ impl IdIndex {
         (person_uid != LOOK_UP).then(|| PersonalIdRow { person_uid, ..PersonalIdRow::default() })
     }
 
-    /// Records that a row was written or deleted. The writer calls it after RocksDB has the row and before readers may see it.
-    pub fn update(&self, number: &[u8], value: Option<&[u8]>) {
-        self.put(number, value.map_or(LOOK_UP, uid_in), true);
-    }
-
-    /// Adds a row that was read from the table, unless it has been written since.
-    pub fn load(&self, number: &[u8], value: &[u8]) {
-        self.put(number, uid_in(value), false);
-    }
-
     /// True if the index accepts no more ids.
     pub fn is_full(&self) -> bool {
-        self.0.read().room.is_none()
+        self.0.read().is_full
     }
 
-    fn put(&self, number: &[u8], uid: u64, replaces: bool) {
+    /// Records the row of a personal id, or its deletion.
+    pub fn put(&self, number: &[u8], value: Option<&[u8]>, source: Source, budget: &Budget) {
         let Some((group, place)) = split(number) else { return };
-        let entry = place << UID_BITS | uid;
-        let Groups { entries: groups, room } = &mut *self.0.write();
-        if room.is_none() && !groups.contains_key(&group) {
+        let entry = place << UID_BITS | value.map_or(LOOK_UP, uid_in);
+        let Groups { entries: groups, is_full } = &mut *self.0.write();
+        if *is_full && !groups.contains_key(&group) {
             return;
         }
         let entries = groups.entry(group).or_default();
         match find(entries, place) {
-            Ok(at) if replaces => entries[at] = entry,
+            Ok(at) if source == Source::Write => entries[at] = entry,
             Ok(_) => {}
             Err(at) => {
                 // Grow in small steps, because doubling would waste a quarter of the memory.
                 let more = if entries.len() == entries.capacity() { entries.len() / 8 + 4 } else { 0 };
                 let bytes = more * size_of::<u64>() + if entries.is_empty() { GROUP_OVERHEAD } else { 0 };
-                *room = room.and_then(|room| room.checked_sub(bytes));
-                if room.is_some() {
+                *is_full = *is_full || !budget.resize(0, bytes);
+                if !*is_full {
                     entries.reserve_exact(more);
                     entries.insert(at, entry);
                 }
@@ -100,9 +80,20 @@ impl IdIndex {
 
 /// The group of a personal id, and its place in the group.
 fn split(number: &[u8]) -> Option<(u64, u64)> {
+    parse(number).map(|id| (id / GROUP, id % GROUP))
+}
+
+/// The digits of a personal id.
+pub(super) fn format(id: u64) -> String {
+    let digit = |place| char::from(b'0' + (id / 10_u64.pow(place) % 10) as u8);
+    (0..DIGITS as u32).rev().map(digit).collect()
+}
+
+/// A personal id as a number.
+pub(super) fn parse(number: &[u8]) -> Option<u64> {
     let digits = <&[u8; DIGITS]>::try_from(number).ok()?;
     let add = |id: u64, digit: &u8| digit.is_ascii_digit().then(|| id * 10 + u64::from(digit - b'0'));
-    digits.iter().try_fold(0, add).map(|id| (id / GROUP, id % GROUP))
+    digits.iter().try_fold(0, add)
 }
 
 fn find(entries: &[u64], place: u64) -> Result<usize, usize> {
@@ -138,9 +129,9 @@ mod tests {
 
     #[test]
     fn only_rows_that_fit_into_an_entry_are_answered() {
-        let index = IdIndex::new(1 << 20);
+        let (index, budget) = (IdIndex::default(), Budget::new(1 << 20));
         let answer = |number: &str, row: PersonalIdRow| {
-            index.update(number.as_bytes(), Some(&row.to_value()));
+            index.put(number.as_bytes(), Some(&row.to_value()), Source::Write, &budget);
             index.get(number.as_bytes())
         };
         assert_eq!(answer("999999999999", row(UID_MASK)), Some(row(UID_MASK)));
@@ -159,14 +150,14 @@ mod tests {
             let mut random = ChaCha8Rng::seed_from_u64(seed);
             let number = |n: u64| format!("{:06}{:06}", n % 3, n * 7919).into_bytes();
             let mut table: BTreeMap<_, _> = (1..60).map(|n| (number(n), row(n))).collect();
-            let (index, snapshot) = (IdIndex::new(random.random_range(0..1500)), table.clone());
-            for (loaded, old) in snapshot {
+            let (index, budget) = (IdIndex::default(), Budget::new(random.random_range(0..1500)));
+            for (loaded, old) in table.clone() {
                 let written = number(random.random_range(0..100));
                 let earlier_uids = vec![1; random.random_range(0..2)];
                 let new = PersonalIdRow { earlier_uids, ..row(random.random_range(100..200)) };
-                index.update(&written, Some(&new.to_value()));
+                index.put(&written, Some(&new.to_value()), Source::Write, &budget);
                 table.insert(written, new);
-                index.load(&loaded, &old.to_value());
+                index.put(&loaded, Some(&old.to_value()), Source::Load, &budget);
             }
             for (number, row) in table {
                 match index.get(&number) {
@@ -179,8 +170,10 @@ mod tests {
 
     #[test]
     fn an_id_takes_at_most_nine_bytes() {
-        let index = IdIndex::new(900_000);
-        let load = |id: u64| index.load(format!("{:012}", id * 100).as_bytes(), &row(1).to_value());
+        let (index, budget) = (IdIndex::default(), Budget::new(900_000));
+        let load = |id: u64| {
+            index.put(format(id * 100).as_bytes(), Some(&row(1).to_value()), Source::Load, &budget);
+        };
         (0..100_000).for_each(load);
         assert!(!index.is_full());
         (100_000..115_000).for_each(load);

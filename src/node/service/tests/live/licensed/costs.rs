@@ -1,0 +1,144 @@
+//! Tests what calls cost: the allocations of a verification, and the quota of calls that are shed.
+
+use bytes::Bytes;
+use dancu_proto::registry::verification_server::Verification as _;
+use dancu_testkit::fixtures::address;
+use futures::FutureExt as _;
+use futures::future::join_all;
+use http_body_util::{BodyExt as _, Full};
+use prost::Message as _;
+use tonic::body::Body;
+
+use super::*;
+
+fn subject(attribute: Attribute, value: claim::Value) -> Subject {
+    let claim = Claim { attribute: attribute.into(), value: Some(value), ..Claim::default() };
+    Subject { key: Some(key(id(1))), claims: vec![claim], ..Subject::default() }
+}
+
+fn by_name() -> Subject {
+    subject(Attribute::FullName, claim::Value::Text("Nguyễn Thị Thúy".into()))
+}
+
+/// Counts from the dispatcher to the encoded response, for an agency and with the audit trail. HTTP/2 is not included.
+#[test]
+fn verification_has_few_allocations_and_small_futures() {
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
+    let _entered = runtime.enter();
+    let server = runtime.block_on(Server::ready(LimitsConfig::default()));
+    runtime.block_on(server.create("w-1", person(1))).unwrap();
+    runtime.block_on(server.license(&[], &[]));
+    let shared = Shared::new(
+        server.node.clone(),
+        &LimitsConfig::default(),
+        server.metrics.clone(),
+        &CancellationToken::new(),
+    );
+    let calls = endpoints::all(&shared).unwrap();
+    let connection =
+        Arc::new(ConnectionContext::new(Caller::Known(Principal::agency(AGENCY)), Arc::default()));
+    let message = VerifyRequest { subject: Some(by_name()), ..VerifyRequest::default() }.encode_to_vec();
+    let framed = Bytes::from([&[0, 0, 0, 0, u8::try_from(message.len()).unwrap()], &message[..]].concat());
+    let call = || {
+        let request =
+            hyper::Request::post("/dancu.registry.v1.Verification/Verify").version(hyper::Version::HTTP_2);
+        let request =
+            request.header("content-type", "application/grpc").body(Body::new(Full::new(framed.clone())));
+        calls.answer(&connection, request.unwrap(), tokio::time::Instant::now())
+    };
+    let measure = |_| {
+        let verifying = Box::pin(call().then(|response| response.into_body().collect()));
+        let counted = allocation_counter::measure(|| {
+            assert_eq!(runtime.block_on(verifying).unwrap().trailers().unwrap()["grpc-status"], "0");
+        });
+        (counted.count_total, counted.bytes_total)
+    };
+    // Some calls also grow a buffer that later ones reuse.
+    let (allocations, bytes) = (0..20).map(measure).min().unwrap();
+    let dispatcher = size_of_val(&call());
+    let handler = size_of_val(&*endpoints::Api(shared).verify(Request::new(VerifyRequest::default())));
+    assert!(
+        allocations <= 53 && bytes <= 17_000 && dispatcher <= 1_700 && handler <= 5_400,
+        "{allocations} allocations of {bytes} bytes; futures of {dispatcher} and {handler} bytes"
+    );
+    runtime.block_on(server.shutdown());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn house_and_street_are_compared_although_the_projection_lacks_them() {
+    let server = Server::ready(LimitsConfig::default()).await;
+    server
+        .create("w-1", Person { permanent_residence: Some(address("00004", "Số 1")), ..person(1) })
+        .await
+        .unwrap();
+    for (unit, detail, expected) in [
+        ("00004", "", Verdict::Match),
+        ("79", "", Verdict::NoMatch),
+        ("00004", "Số 1", Verdict::Match),
+        ("00004", "Số 2", Verdict::NoMatch),
+    ] {
+        let subject =
+            Some(subject(Attribute::PermanentResidence, claim::Value::Address(address(unit, detail))));
+        let response = VerificationClient::new(server.channel.clone())
+            .verify(VerifyRequest { subject, ..Default::default() })
+            .await;
+        assert_eq!(response.unwrap().get_ref().verdicts[0].verdict(), expected, "{unit} {detail}");
+    }
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn calls_that_are_shed_cost_no_quota() {
+    const CALLS: usize = 200;
+    const SIZE: usize = 16;
+    for writes in [false, true] {
+        let server = Server::waiting_as(LimitsConfig::default(), |config| config.raft.write_queue_ms = 1)
+            .await
+            .formed()
+            .await;
+        server.create("w-1", person(1)).await.unwrap();
+        server.license(&[Operation::Create], &[]).await;
+        // With so large a quota, each reservation serves many concurrent calls.
+        let put = PutAgencyRequest { agency: Some(Agency { calls_per_day: 100_000, ..agency() }) };
+        PolicyClient::new(server.channel.clone()).put_agency(put).await.unwrap();
+        let limits = LimitsConfig {
+            max_requests_in_flight: if writes { CALLS } else { 8 },
+            default_deadline_ms: 60_000,
+            ..LimitsConfig::default()
+        };
+        let bank = server.licensed_within(Principal::agency(AGENCY), &limits).await;
+        let call = async |writes, size| {
+            if writes {
+                let write = Write { write: Some(write::Write::Create(create(person(1)).into())) };
+                let request = CommitBatchRequest {
+                    context: fresh(),
+                    writes: vec![write; size],
+                    atomicity: Atomicity::Each.into(),
+                };
+                PopulationRegistryClient::new(bank.channel.clone()).commit_batch(request).await.map(drop)
+            } else {
+                let request = BatchVerifyRequest { subjects: vec![by_name(); size], ..Default::default() };
+                VerificationClient::new(bank.channel.clone()).batch_verify(request).await.map(drop)
+            }
+        };
+        let shed: Vec<_> = join_all((0..CALLS).map(|_| call(writes, SIZE)))
+            .await
+            .into_iter()
+            .filter_map(Result::err)
+            .collect();
+        assert!(
+            !shed.is_empty() && shed.iter().all(|it| reported_as(it).0 == "OVERLOADED"),
+            "{:?}",
+            shed.first()
+        );
+        // The node has reserved at most this many calls so far. Exactly the unused ones remain.
+        let put = PutAgencyRequest { agency: Some(Agency { calls_per_day: 4_000, ..agency() }) };
+        PolicyClient::new(server.channel.clone()).put_agency(put).await.unwrap();
+        let mut served = CALLS - shed.len();
+        while call(false, SIZE).await.is_ok() {
+            served += 1;
+        }
+        assert_eq!(served * SIZE, 4_000, "writes: {writes}");
+        server.shutdown().await;
+    }
+}

@@ -1,0 +1,58 @@
+//! Keeps the gauges of the caches and memtables current, and rechecks the in-memory projection against the tables.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use dancu_runtime::background::{self, Pace};
+use dancu_runtime::metrics::Metrics;
+use dancu_store::storage::state::StateStore;
+
+use crate::raft::replica::{Replica, upgrade_after};
+
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The records that are rechecked in each interval. A pass over 100 million people takes five days.
+const RECHECKED: usize = 256;
+
+/// Starts the task. It ends with the replica.
+pub fn start(replica: &Arc<Replica>) {
+    let (stopping, weak) = (replica.stopping.clone(), Arc::downgrade(replica));
+    tokio::spawn(stopping.run_until_cancelled_owned(async move {
+        while let Some(replica) = upgrade_after(&weak, INTERVAL).await {
+            let step = background::run(move || {
+                let (log, state, metrics) = (&replica.log, &replica.state, &replica.metrics);
+                metrics.log_memory_bytes.set(log.memory());
+                report(state, metrics);
+                Pace::urgent().piece(|| recheck(state, metrics));
+            });
+            if step.await.is_err() {
+                return;
+            }
+        }
+    }));
+}
+
+fn report(state: &StateStore, metrics: &Metrics) {
+    let memory = state.memory();
+    metrics.block_cache_bytes.set(memory.block_cache);
+    metrics.row_cache_bytes.set(memory.row_cache);
+    metrics.memtable_bytes.set(memory.memtables);
+    metrics.projection_bytes.set(memory.projection);
+    metrics.projection_people.set(memory.projected_people);
+    metrics.set_background("projection", memory.loading.map(|all| (memory.projected_people, all)));
+}
+
+fn recheck(state: &StateStore, metrics: &Metrics) {
+    match state.recheck_projection(RECHECKED) {
+        Ok(true) => {}
+        Ok(false) => {
+            metrics.projection_mismatches_total.inc();
+            tracing::error!(
+                "the in-memory projection differs from a record, so verifications now read from disk: check this machine's memory, \
+                 restart the node, and report this as a bug"
+            );
+        }
+        // Reporting a corrupt file is left to the scrub, which also remembers it across restarts.
+        Err(error) => tracing::debug!(%error, "cannot recheck the projection"),
+    }
+}

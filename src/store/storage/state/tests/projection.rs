@@ -1,0 +1,192 @@
+//! Tests the in-memory projection against the records.
+
+use dancu_domain::fields::Fields;
+use dancu_domain::level::HIGHEST;
+use dancu_domain::population::Population;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::{
+    AnnulMerge, Death, Event, Grounds, KeyResolution, PatchPerson, PersonField as F, SetProtection,
+};
+use dancu_proto::store::PersonRow;
+
+use super::super::projection::{BYTES_PER_PERSON, Projection, Source};
+use super::super::tables::{Row, id_key};
+use super::super::warm_up::ROWS_AT_ONCE;
+use super::super::{AsOf, Wrong, counting_reads, falsify};
+use super::encrypted::{send, snapshot};
+use super::*;
+
+const PEOPLE: u64 = 16;
+
+const SUMMARIZED: [F; 8] = [
+    F::BirthName,
+    F::OtherNames,
+    F::BirthDate,
+    F::Gender,
+    F::PhysicalStatus,
+    F::PermanentResidence,
+    F::CurrentResidence,
+    F::TemporaryResidences,
+];
+
+fn summarized() -> Fields {
+    SUMMARIZED.into_iter().fold(Fields::IDENTITY, Fields::with)
+}
+
+/// What a key resolves to, without the values that a summary leaves out.
+fn resolved(view: &StateView, key: &PersonKey) -> Option<(Person, KeyResolution)> {
+    let Resolved::Found { row, resolution } = view.resolve(key).unwrap() else { return None };
+    let mut person = Person { permanent_residence_since: None, ..row.person.unwrap() };
+    let stays = person.temporary_residences.iter_mut().map(|stay| &mut stay.address);
+    for address in stays.chain([&mut person.permanent_residence, &mut person.current_residence]).flatten() {
+        address.detail.clear();
+    }
+    Some((person, resolution))
+}
+
+fn with_memory(Disk { folder, store }: Disk, projection_bytes: usize) -> Disk {
+    drop(store);
+    let options = StateOptions { projection_bytes, ..StateOptions::default() };
+    Disk { store: StateStore::open(folder.path(), &options, Arc::new(())).unwrap(), folder }
+}
+
+/// A write of one of five kinds, which may be rejected.
+fn random_write(kind: usize, rng: &mut ChaCha8Rng, population: &Population) -> Op {
+    let (uid, other) = (rng.random_range(1..=PEOPLE), population.person(rng.random_range(0..10_000)));
+    let key = Some(by_uid(uid));
+    let event = |life| write::Write::Event(Event { event: Some(life), source: None }.into());
+    let write = match kind {
+        0 => {
+            let paths = [
+                "birth_name",
+                "other_names",
+                "permanent_residence",
+                "current_residence",
+                "temporary_residences",
+            ];
+            let mut patch = PatchPerson { key, person: Some(other), ..PatchPerson::default() };
+            patch.update_mask.get_or_insert_default().paths =
+                paths.into_iter().filter(|_| rng.random()).map(str::to_owned).collect();
+            write::Write::Patch(patch.into())
+        }
+        1 => {
+            let (lift, decision) = (rng.random_ratio(1, 3), "x".repeat(rng.random_range(1..200)));
+            let until = (!lift).then_some(PartialDate { year: 2030, month: 1, day: 1 });
+            write::Write::SetProtection(SetProtection {
+                key,
+                kind: rng.random_range(1..=2),
+                decision,
+                until,
+                lift,
+            })
+        }
+        2 => return merge(rng.random_range(1..=PEOPLE), uid),
+        3 => {
+            let grounds =
+                Some(Grounds { reason: "two people".to_owned(), legal_basis: "12/2026".to_owned() });
+            event(Life::AnnulMerge(AnnulMerge { duplicate: key, grounds, household: None }))
+        }
+        _ => {
+            let on = Some(PartialDate { year: 2026, month: 12, day: 1 });
+            event(Life::Death(Death { person: key, on, ..Death::default() }))
+        }
+    };
+    Op::Write(Write { write: Some(write) })
+}
+
+/// One store has no projection at all. The other applies the same log, is restarted with any amount of memory, and is replaced by
+/// snapshots, as in a restore.
+#[test]
+fn projection_agrees_with_the_records() {
+    let mut applied = [0; 5];
+    for seed in dancu_testkit::seeds::seeds(4) {
+        let (rng, population) = (&mut ChaCha8Rng::seed_from_u64(seed), Population::new(seed));
+        let (plain, mut disk) = (with_memory(Disk::new(), 0), Disk::new());
+        let mut log = Log { level: HIGHEST, time_ms: 1_800_000_000_000, ..Log::default() };
+        let keys: Vec<_> =
+            (1..=PEOPLE + 1).flat_map(|n| [by_uid(n), by_personal_id(&personal_id(n as u32))]).collect();
+        for step in 1..200 {
+            let kind = (step > PEOPLE).then(|| [0, 0, 0, 0, 1, 1, 2, 2, 3, 3, 3, 4][rng.random_range(0..12)]);
+            let entry = log.one(kind.map_or_else(
+                || create(person(step as u32, "An")),
+                |kind| random_write(kind, rng, &population),
+            ));
+            let earlier = [plain.store.view(), disk.store.view()];
+            if let (true, Some(kind)) =
+                (apply_one(&plain.store, entry.clone()).revision > earlier[0].revision(), kind)
+            {
+                applied[kind] += 1;
+            }
+            if step % 50 == 0 {
+                send(&snapshot(&plain), &disk);
+            } else {
+                apply_one(&disk.store, entry);
+            }
+            let some = SUMMARIZED.into_iter().filter(|_| rng.random()).fold(Fields::IDENTITY, Fields::with);
+            let (now, revision) =
+                ([plain.store.view(), disk.store.view()], rng.random_range(0..=earlier[0].revision()));
+            let past = now.clone().map(|view| view.at(AsOf::Revision(revision)).unwrap());
+            for ([records, summaries], fields) in [(now, summarized()), (earlier, some), (past, some)] {
+                let (records, summaries) =
+                    (records.of_fields(fields), summaries.of_fields(fields).accepting_summaries());
+                for key in &keys {
+                    assert!(
+                        resolved(&records, key) == resolved(&summaries, key),
+                        "seed {seed}: the projection differs at step {step}"
+                    );
+                }
+            }
+            assert!(disk.store.recheck_projection(5).unwrap());
+            if step % 80 == 0 {
+                disk = with_memory(disk, rng.random_range(1_400..4_000));
+            }
+        }
+    }
+    assert!(applied.iter().all(|count| *count > 0), "{applied:?}");
+}
+
+#[test]
+fn verifications_read_no_block_if_everybody_fits() {
+    let (people, mut disk, mut log) = (ROWS_AT_ONCE as u32 + 100, Disk::new(), Log::default());
+    let commands = (1..=people).map(|n| log.command(create(person(n, "An")))).collect();
+    disk.store.apply(&[log.batch(commands)]).unwrap();
+    let enough = people as usize * BYTES_PER_PERSON as usize;
+    for (bytes, fields, expected) in [
+        (enough, summarized(), (people, 0)),
+        (enough, summarized().with(F::Religion), (people, 1)),
+        (enough - 1, summarized(), (0, 1)),
+    ] {
+        disk = with_memory(disk, bytes);
+        disk.store.0.warm_up.lock().as_mut().unwrap().wait();
+        let view = disk.store.view().of_fields(fields).accepting_summaries();
+        let (_, blocks) = counting_reads(|| found(&view, &by_personal_id(&personal_id(people))));
+        assert_eq!((disk.store.memory().projected_people as u32, blocks), expected);
+    }
+}
+
+#[test]
+fn recheck_disables_a_projection_that_missed_an_update() {
+    let (disk, mut log) = (Disk::new(), Log::default());
+    for n in 1..=5 {
+        apply_one(&disk.store, log.one(create(person(n, "An"))));
+    }
+    falsify(&disk.store, Wrong::Person).unwrap();
+    let view = disk.store.view().of_fields(summarized()).accepting_summaries();
+    assert_eq!(given(&found(&view, &by_uid(5))), "An");
+    assert_eq!([2, 2, 2].map(|records| disk.store.recheck_projection(records).unwrap()), [true, true, false]);
+    assert_eq!(given(&found(&view, &by_uid(5))), "Anx");
+}
+
+#[test]
+fn typical_people_fit_into_the_planned_memory() {
+    let (projection, population, people) = (Projection::new(usize::MAX), Population::new(1), 3_200);
+    for uid in 0..people {
+        let person = Some(Person { uid, record_revision: 200_000_000, ..population.person(uid) });
+        let row = PersonRow { person, ..PersonRow::default() }.to_value();
+        projection.put(Table::Person, &id_key(uid), Some(&row), Source::Load);
+    }
+    assert_eq!(projection.people(), people);
+    // A personal id takes nine more bytes.
+    let each = projection.bytes() / people + 9;
+    assert!(each <= BYTES_PER_PERSON, "{each} bytes");
+}
