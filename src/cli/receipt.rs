@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use super::fetch;
 pub use dancu_store::receipt::KEYS_PATH;
 use dancu_store::receipt::{
-    Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, KeySet, OTHER_DATE, Opened, attested, check,
+    Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, KeySet, OTHER_DATE, Opened, PAST_STATE, attested, check,
     disclosed_values,
 };
 
@@ -205,6 +205,7 @@ fn caveats_text(attested: &AttestedAnswer) -> String {
         ID_CANCELLED => tr(m::RECEIPT_ID_CANCELLED),
         DOCUMENT_NOT_CHECKED => tr(m::VERIFY_DOCUMENT_NOT_CHECKED),
         OTHER_DATE => tr(m::RECEIPT_OTHER_DATE),
+        PAST_STATE => tr(m::RECEIPT_PAST_STATE),
         other => other,
     });
     lines.flat_map(|line| ["\n", line]).collect()
@@ -381,10 +382,11 @@ mod tests {
 
     #[test]
     fn every_caveat_is_stated() {
-        let caveats = [ID_CANCELLED, DOCUMENT_NOT_CHECKED, OTHER_DATE, "newer"].map(str::to_owned).into();
+        let caveats =
+            [ID_CANCELLED, DOCUMENT_NOT_CHECKED, OTHER_DATE, PAST_STATE, "newer"].map(str::to_owned).into();
         let text = caveats_text(&AttestedAnswer { caveats, ..Default::default() });
         assert!(
-            ["\nCANCELED", "\nThe document", "\nOTHER DATE", "\nnewer"]
+            ["\nCANCELED", "\nThe document", "\nOTHER DATE", "\nPAST STATE", "\nnewer"]
                 .iter()
                 .all(|line| text.contains(line)),
             "{text}"

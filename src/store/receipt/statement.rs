@@ -5,10 +5,10 @@ use dancu_proto::json::word;
 use dancu_proto::registry::claim::Value as Claimed;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AttributeSet, AttributeVerdict, Claim, HouseholdRole, IdentifierLink, KeyResolution, PartialDate, Person,
-    PersonField, PersonKey, ReadAttributeSetRequest, ReadAttributeSetResponse, ReadHouseholdRequest,
-    ReadHouseholdResponse, ReadPersonAttributesRequest, ReadPersonAttributesResponse, Receipt,
-    RequestContext, ResponseMeta, Standing, VerifyCredentialRequest, VerifyCredentialResponse,
+    AttributeSet, AttributeVerdict, Claim, Consistency, HouseholdRole, IdentifierLink, KeyResolution,
+    PartialDate, Person, PersonField, PersonKey, ReadAttributeSetRequest, ReadAttributeSetResponse,
+    ReadHouseholdRequest, ReadHouseholdResponse, ReadPersonAttributesRequest, ReadPersonAttributesResponse,
+    Receipt, RequestContext, ResponseMeta, Standing, VerifyCredentialRequest, VerifyCredentialResponse,
     VerifyHouseholdRequest, VerifyHouseholdResponse, VerifyIdentifierLinkRequest,
     VerifyIdentifierLinkResponse, VerifyRequest, VerifyResponse,
 };
@@ -25,6 +25,9 @@ pub const DOCUMENT_NOT_CHECKED: &str = "document_not_checked";
 
 /// The caveat that a document or an age was checked for another date than that of the receipt. The holder can withhold that date.
 pub const OTHER_DATE: &str = "other_date";
+
+/// The caveat that the request read an earlier state of the registry. The record may have changed before the receipt was issued.
+pub const PAST_STATE: &str = "past_state";
 
 /// The parts of a request and its response that a receipt attests.
 #[derive(Default)]
@@ -56,7 +59,8 @@ impl Statement<'_> {
             _ => None,
         });
         let other_date = ages.chain(self.on).any(|on| on != today).then(|| OTHER_DATE.to_owned());
-        self.caveats.iter().cloned().chain(other_date).collect()
+        let is_past = self.meta.is_some_and(|meta| meta.consistency_served() == Consistency::AsOf);
+        self.caveats.iter().cloned().chain(other_date).chain(is_past.then(|| PAST_STATE.to_owned())).collect()
     }
 }
 

@@ -10,6 +10,7 @@ receipt-of-failure = { $method }: { $result }; the verification FAILED
 receipt-not-living = the claims match, but the verification FAILED, because it requires a living person whose personal id is not canceled
 receipt-without-subject = { $outcome } (about SOMEBODY: the receipt does not say who)
 receipt-id-cancelled = CANCELED: the request identified a person by a personal id that had been canceled
+receipt-past-state = PAST STATE: the result is that of an earlier revision, and may not have been true when the receipt was issued
 receipt-other-date = OTHER DATE: the document or the age was checked for another date than that of the receipt
 receipt-genuine = genuine: signed with key { $key } of cluster { $cluster }
 receipt-genuine-by-node = genuine: checked by a node of the cluster

@@ -10,6 +10,7 @@ receipt-of-failure = { $method }: { $result }; xác minh KHÔNG ĐẠT
 receipt-not-living = các thông tin đều khớp, nhưng xác minh KHÔNG ĐẠT vì yêu cầu người còn sống và số định danh chưa bị hủy
 receipt-without-subject = { $outcome } (về MỘT NGƯỜI NÀO ĐÓ: biên nhận không cho biết là ai)
 receipt-id-cancelled = ĐÃ HỦY: yêu cầu dùng một số định danh cá nhân đã bị hủy
+receipt-past-state = DỮ LIỆU QUÁ KHỨ: kết quả ứng với một phiên bản trước đây, và có thể không còn đúng khi biên nhận được cấp
 receipt-other-date = NGÀY KHÁC: giấy tờ hoặc tuổi được kiểm tra tại một ngày khác với ngày của biên nhận
 receipt-genuine = biên nhận là thật: được ký bằng khóa { $key } của cụm { $cluster }
 receipt-genuine-by-node = biên nhận là thật: đã được một nút của cụm kiểm tra

@@ -192,3 +192,18 @@ async fn signed_caveat_states_a_check_for_another_date() {
     }
     registry.server.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn signed_caveat_states_a_read_of_the_past() {
+    let registry = Registry::signing().await;
+    let keys = registry.server.node.receipt_keys().await.unwrap();
+    for (consistency, expected) in [(Consistency::AtLeast, vec![]), (Consistency::AsOf, vec!["past_state"])] {
+        let options = Some(dancu_testkit::requests::at(consistency, 1));
+        let request = VerifyRequest { receipt: true, options, ..verify_request(subject(1, &[NAME])) };
+        let response =
+            VerificationClient::new(registry.server.channel.clone()).verify(request).await.unwrap();
+        let receipt = format!("{}~", response.into_inner().receipt.unwrap().jws);
+        assert_eq!(check(&receipt, &keys).unwrap().content.caveats, expected);
+    }
+    registry.server.shutdown().await;
+}
