@@ -9,7 +9,7 @@
 //!
 //! | the given date is | verdict |
 //! |---|---|
-//! | on or after the holder's death | HOLDER_DECEASED, whatever the rows below say |
+//! | on or after the holder's death | HOLDER_DECEASED, whatever the rows below say. Heirs need birth and marriage certificates, so these are exempt |
 //! | before `issued_on` | NOT_YET_VALID |
 //! | from `issued_on`, but before `status_since` | UNDETERMINED, because the earlier status is not stored |
 //! | from `status_since` to `expires_on` | IN_FORCE, SUSPENDED or REVOKED, according to the status |
@@ -20,6 +20,8 @@
 //! longer a citizen, and to an identity certificate whose holder has become one. A citizen's card also counts as REVOKED from the
 //! day on which its holder received a newer one. If that one has been reissued, the record may no longer have this day, and the
 //! older card is UNDETERMINED before the earliest day that it has.
+//!
+//! A CMND is EXPIRED after 2024, whatever is printed on it.
 //!
 //! To find an earlier status, read the version of the person's record that was current at the time.
 //!
@@ -35,6 +37,9 @@ use dancu_proto::registry::{
 };
 
 use super::date;
+
+/// The last year in which a CMND was valid (law 26/2023/QH15, article 46).
+const LAST_CMND_YEAR: u32 = 2024;
 
 /// The position of a day relative to a date that may be imprecise.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -105,6 +110,18 @@ pub(crate) fn is_ruled_out(kind: CredentialType, person: &Person) -> bool {
     is_for_citizens(kind) && !may_be_citizen(person)
 }
 
+/// Whether a person's electronic identity counts as locked, because they have lost the nationality and with it their card (law
+/// 26/2023/QH15, articles 29 and 34). A foreigner's residence card supports an account of its own.
+#[doc(hidden)]
+pub fn has_forfeited_eid(person: &Person) -> bool {
+    let is_residence_card = |it: &Credential| {
+        it.r#type() == CredentialType::ResidenceCard && it.status() != CredentialStatus::Revoked
+    };
+    !may_be_citizen(person)
+        && person.credentials.iter().any(|it| is_for_citizens(it.r#type()))
+        && !person.credentials.iter().any(is_residence_card)
+}
+
 /// Whether `new`, if issued on `issued_on`, is a citizen's card that succeeds the card `old`. A CMND succeeds no card. If the issue
 /// dates do not show which of the other two is newer, it is the one of the 2023 law.
 fn succeeds(new: &Credential, issued_on: Option<PartialDate>, old: &Credential) -> bool {
@@ -132,9 +149,11 @@ fn supersedes(new: &Credential, old: &Credential, on: &PartialDate) -> bool {
 /// include the physical status, and should include the nationalities and all identity cards. If it has no personal id, or the reader
 /// may not see it, an identity card is at best UNDETERMINED.
 pub fn verdict_for(holder: &Person, credential: &Credential, on: &PartialDate) -> CredentialVerdict {
-    use CredentialVerdict::{InForce, Revoked, Undetermined};
+    use CredentialVerdict::{Expired, InForce, Revoked, Undetermined};
+    let outlives_holder =
+        matches!(credential.r#type(), CredentialType::BirthCertificate | CredentialType::MarriageCertificate);
     let died = holder.physical_status.and_then(|status| status.since);
-    if holder.is_dead() && !died.is_some_and(|died| date::surely_before(on, &died)) {
+    if holder.is_dead() && !outlives_holder && !died.is_some_and(|died| date::surely_before(on, &died)) {
         return CredentialVerdict::HolderDeceased;
     }
     let has_other_id = carries_personal_id(credential.r#type()) && credential.number != holder.personal_id;
@@ -142,7 +161,7 @@ pub fn verdict_for(holder: &Person, credential: &Credential, on: &PartialDate) -
         || holder.credentials.iter().any(|it| supersedes(it, credential, on));
     let may_be_void =
         holder.credentials.iter().any(|it| it.reissued && succeeds(it, it.issued_on, credential));
-    match verdict(credential, on) {
+    let verdict = match verdict(credential, on) {
         InForce | Undetermined if is_void => Revoked,
         InForce | Undetermined if has_other_id => {
             let is_certain = !holder.personal_id.is_empty() || holder.has_personal_id(&credential.number);
@@ -150,7 +169,9 @@ pub fn verdict_for(holder: &Person, credential: &Credential, on: &PartialDate) -
         }
         InForce if may_be_void => Undetermined,
         verdict => verdict,
-    }
+    };
+    let has_lapsed = credential.r#type() == CredentialType::Cmnd12 && on.year > LAST_CMND_YEAR;
+    if has_lapsed && verdict != Revoked { Expired } else { verdict }
 }
 
 /// Like [`verdict_for`], for a document that somebody presents. `issued_on` is the issue date printed on it, if the caller gave one.
@@ -285,6 +306,74 @@ mod tests {
     }
 
     #[test]
+    fn civil_status_certificates_outlive_their_holder() {
+        use CredentialType::{BirthCertificate, MarriageCertificate, Passport};
+        use CredentialVerdict::{HolderDeceased, InForce};
+        let dead = holder(PhysicalStatusKind::Deceased, Some(date(2026, 1, 1)));
+        let verdicts = [BirthCertificate, MarriageCertificate, Passport].map(|kind| {
+            verdict_for(
+                &dead,
+                &Credential { r#type: kind.into(), ..Credential::default() },
+                &date(2026, 6, 1),
+            )
+        });
+        assert_eq!(verdicts, [InForce, InForce, HolderDeceased]);
+    }
+
+    #[test]
+    fn cmnd_lapses_at_the_end_of_2024() {
+        use CredentialVerdict::{Expired, InForce};
+        for (kind, expected) in [(CredentialType::Cmnd12, Expired), (CredentialType::CitizenIdCard, InForce)]
+        {
+            for expires_on in [None, Some(date(2029, 5, 6))] {
+                let card = Credential { r#type: kind.into(), expires_on, ..Credential::default() };
+                let verdicts = [date(2024, 12, 31), date(2025, 1, 1)]
+                    .map(|on| verdict_for(&Person::default(), &card, &on));
+                assert_eq!(verdicts, [InForce, expected]);
+            }
+        }
+    }
+
+    #[test]
+    fn electronic_identity_ends_with_the_nationality() {
+        use CredentialType::{IdentityCard, ResidenceCard};
+        use dancu_proto::registry::{
+            Attribute, Claim, EidAccountState, EidState, PersonField, Verdict, claim::Value,
+        };
+        let claims = [Claim {
+            attribute: Attribute::EidLevel.into(),
+            value: Some(Value::EidLevel(2)),
+            ..Claim::default()
+        }];
+        let read = crate::matching::fields_of(&claims);
+        assert!(read.has(PersonField::Nationalities) && read.has(PersonField::Credentials));
+        for (nationalities, cards, expected) in [
+            ("KR VN", vec![IdentityCard], Verdict::Match),
+            ("KR", vec![IdentityCard], Verdict::NoMatch),
+            ("KR", vec![IdentityCard, ResidenceCard], Verdict::Match),
+        ] {
+            let person = Person {
+                nationalities: nationalities.split(' ').map(str::to_owned).collect(),
+                credentials: cards
+                    .iter()
+                    .map(|kind| Credential { r#type: (*kind).into(), ..Credential::default() })
+                    .collect(),
+                eid_account: Some(EidAccountState {
+                    level: 2,
+                    state: EidState::Unlocked.into(),
+                    ..Default::default()
+                }),
+                ..Person::default()
+            };
+            assert_eq!(
+                crate::matching::verify(&person, &claims)[0].verdict(),
+                expected,
+                "{nationalities} {cards:?}"
+            );
+        }
+    }
+
+    #[test]
     fn card_is_in_force_only_under_the_active_personal_id() {
         use CredentialType::{CitizenIdCard, Cmnd12, IdentityCard, IdentityCertificate, Passport};
         use CredentialVerdict::{InForce, Revoked, Undetermined};
@@ -301,7 +390,7 @@ mod tests {
             let holder = Person { personal_id: active.into(), cancelled_personal_ids, ..Person::default() };
             let verdicts = [IdentityCard, CitizenIdCard, Cmnd12, IdentityCertificate, Passport].map(|kind| {
                 let card = Credential { r#type: kind.into(), number: number.into(), ..Credential::default() };
-                verdict_for(&holder, &card, &date(2026, 12, 1))
+                verdict_for(&holder, &card, &date(2024, 12, 1))
             });
             assert_eq!(verdicts, [expected, expected, expected, expected, InForce], "{holder:?}");
         }

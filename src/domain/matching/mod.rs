@@ -62,6 +62,7 @@ use dancu_proto::registry::{
     Attribute, AttributeVerdict, Claim, MatchStrength, PartialDate, Person, PersonField, Verdict,
 };
 
+use crate::credential::has_forfeited_eid;
 use crate::fields::Fields;
 use crate::level::HIGHEST;
 
@@ -111,7 +112,13 @@ pub type Weakest<'a> = &'a dyn Fn(Attribute) -> MatchStrength;
 /// The fields of a record that these claims refer to. [`verify`] reads no other fields.
 pub fn fields_of<'a>(claims: impl IntoIterator<Item = &'a Claim>) -> Fields {
     let held = claims.into_iter().flat_map(|claim| held_in(claim.attribute()));
-    held.fold(Fields::IDENTITY, |all, field| all.with(*field))
+    let held = held.fold(Fields::IDENTITY, |all, field| all.with(*field));
+    // See `has_forfeited_eid`.
+    if held.has(PersonField::EidAccount) {
+        held.with(PersonField::Nationalities).with(PersonField::Credentials)
+    } else {
+        held
+    }
 }
 
 /// Whether the verdict on a claim depends on the house and street of an address in the record.
@@ -202,6 +209,6 @@ fn compare_value(
         A::BloodType => facts::blood_type(p.blood_type(), value),
         A::MaritalStatus => facts::marital_status(p.marital_status(), value),
         A::HouseholdRole => facts::household_role(p.household_role(), value),
-        A::EidLevel => facts::eid_level(p.eid_account.as_ref(), value),
+        A::EidLevel => facts::eid_level(p.eid_account.as_ref().filter(|_| !has_forfeited_eid(p)), value),
     }
 }

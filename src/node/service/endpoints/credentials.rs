@@ -113,10 +113,11 @@ async fn account(call: &Lookup, request: ReadEidRequest, to_use: bool) -> Result
     let ResolvedPerson { person, standing, resolution } = call.single_person(&view, &key, "key").await?;
     call.access_record.set_fields(&[PersonField::EidAccount]);
     let refuse = |reason, detail: Text| Err(view.refusal(&reject(reason, "key", detail)));
+    let is_forfeited = credential::has_forfeited_eid(&person);
     let Some(account) = person.eid_account.filter(|account| account.level() != EidLevel::Unspecified) else {
         return refuse(ErrorReason::CredentialNotFound, api::ACCOUNT_NOT_FOUND);
     };
-    if to_use && account.state() == EidState::Locked {
+    if to_use && (account.state() == EidState::Locked || is_forfeited) {
         return refuse(ErrorReason::EidLocked, api::ACCOUNT_LOCKED);
     }
     if to_use && resolution.cancelled {
