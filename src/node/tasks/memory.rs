@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use dancu_runtime::background::{self, Pace};
+use dancu_runtime::background::Pace;
+use dancu_runtime::machine;
 use dancu_runtime::metrics::Metrics;
 use dancu_store::storage::state::StateStore;
 
@@ -19,7 +20,8 @@ pub fn start(replica: &Arc<Replica>) {
     let (stopping, weak) = (replica.stopping.clone(), Arc::downgrade(replica));
     tokio::spawn(stopping.run_until_cancelled_owned(async move {
         while let Some(replica) = upgrade_after(&weak, INTERVAL).await {
-            let step = background::run(move || {
+            // Not on a background thread: the step may hold up the writer, and must end before the process exits.
+            let step = machine::blocking(move || {
                 let (log, state, metrics) = (&replica.log, &replica.state, &replica.metrics);
                 metrics.log_memory_bytes.set(log.memory());
                 report(state, metrics);
