@@ -115,6 +115,9 @@ impl Resources {
     pub fn judge(&self, names: &[String], calm: Option<f64>) -> (Vec<Resource>, Vec<String>) {
         let (mut table, mut leaks) = (Vec::new(), Vec::new());
         for (name, samples) in names.iter().zip(self.0.lock().iter()) {
+            if calm.is_some_and(|calm| last_process_samples(samples, calm).is_empty()) {
+                leaks.push(format!("{name} was not checked for leaks: its metrics could not be read"));
+            }
             for (kind, (what, unit, limit)) in KINDS.into_iter().enumerate() {
                 let series: Vec<(f64, f64)> =
                     samples.iter().map(|(at, _, values)| (*at, values[kind])).collect();

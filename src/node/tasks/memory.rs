@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use dancu_runtime::background::Pace;
 use dancu_runtime::machine;
-use dancu_runtime::metrics::Metrics;
+use dancu_runtime::metrics::{Metrics, PROJECTION};
 use dancu_store::storage::state::StateStore;
 
 use crate::raft::replica::{Replica, upgrade_after};
@@ -41,7 +41,7 @@ fn report(state: &StateStore, metrics: &Metrics) {
     metrics.memtable_bytes.set(memory.memtables);
     metrics.projection_bytes.set(memory.projection);
     metrics.projection_people.set(memory.projected_people);
-    metrics.set_background("projection", memory.loading.map(|all| (memory.projected_people, all)));
+    metrics.set_background(PROJECTION, memory.loading.map(|all| (memory.projected_people, all)));
 }
 
 fn recheck(state: &StateStore, metrics: &Metrics) {

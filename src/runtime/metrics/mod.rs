@@ -92,7 +92,7 @@ pub struct FeedLabels {
     pub feed: String,
 }
 
-/// A long-running background task: one of [`BACKGROUND`].
+/// A long-running background task: one of [`BACKGROUND`], or "projection".
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct TaskLabels {
     /// Its name.
@@ -113,8 +113,12 @@ pub struct StageLabels {
     pub stage: &'static str,
 }
 
-/// The long-running background tasks that report their progress.
-pub const BACKGROUND: [&str; 4] = ["backup", "snapshot", "statistics", "projection"];
+/// Long-running background tasks that report their progress. The length is part of the released API.
+pub const BACKGROUND: [&str; 3] = ["backup", "snapshot", "statistics"];
+
+/// The task that loads the projection, which reports its progress like those in [`BACKGROUND`].
+#[doc(hidden)]
+pub const PROJECTION: &str = "projection";
 
 type SecondsByMethod = Family<MethodLabels, Histogram, fn() -> Histogram>;
 
@@ -456,7 +460,7 @@ impl Metrics {
             let size = self.background_size.get(&labels)?.get();
             Some((task, self.background_done.get(&labels)?.get(), size))
         };
-        BACKGROUND.into_iter().filter_map(found).collect()
+        BACKGROUND.into_iter().chain([PROJECTION]).filter_map(found).collect()
     }
 
     /// Records one snapshot.
@@ -524,7 +528,7 @@ mod tests {
     #[test]
     fn background_work_is_reported_until_it_ends() {
         let metrics = Metrics::new();
-        for task in BACKGROUND {
+        for task in BACKGROUND.into_iter().chain([PROJECTION]) {
             metrics.set_background(task, Some((3, 10)));
             // People may have been added since the size was taken.
             metrics.set_background(task, Some((11, 10)));

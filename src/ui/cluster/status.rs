@@ -219,13 +219,13 @@ fn status_row(n: &NodeStatus, nodes: &[NodeStatus]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use dancu_proto::cluster::{BackgroundProgress, Member};
-    use dancu_runtime::metrics::BACKGROUND;
+    use dancu_runtime::metrics::{BACKGROUND, PROJECTION};
 
     use super::*;
 
     #[test]
     fn background_tasks_report_their_progress() {
-        for task in BACKGROUND {
+        for task in BACKGROUND.into_iter().chain([PROJECTION]) {
             let progress = BackgroundProgress { task: task.to_owned(), done: 3 << 20, size: 12 << 20 };
             let node = NodeStatus { background: vec![progress], ..NodeStatus::default() };
             let [line] = &under_way(&node)[..] else { panic!("{task} has no text") };

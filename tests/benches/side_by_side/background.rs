@@ -95,7 +95,8 @@ async fn backup(dancu: &mut Dancu, backup: &Backup, pace: &Pace) -> Measurement 
     }
     let systems = (System::Busy, System::Dancu);
     let row = |(name, work): (&str, Work)| {
-        paired(&results, &format!("{name}, while a backup runs against without"), work, systems, 0.85)
+        let least = if matches!(work, Work::Read(_)) { 0.85 } else { 0.9 };
+        paired(&results, &format!("{name}, while a backup runs against without"), work, systems, least)
     };
     let figures =
         json!({ "all": results.json(), "turns": pace.rounds, "turns_in_which_the_base_ended": bases });

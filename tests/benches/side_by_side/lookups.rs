@@ -67,6 +67,7 @@ pub async fn cold(Observed { dancu, disk }: &mut Observed, when: &str) -> Measur
     let sample = dancu.measure_sample(Work::Read(plan.clients), plan, 2 * COUNTED, &[&rate]).await;
     let (reads, verifications) = (disk.stop() as f64, sample?.operations);
     let (each, total) = (bytes as f64 / dancu.people as f64, format!("{:.2} GB", bytes as f64 / 1e9));
+    let projected = dancu.metric(0, "dancu_projection_people").await?;
     let rows = vec![
         Row::bounded(&format!("bytes a person {when}"), (each, Unit::Number), Bound::AtMost(260.0), total),
         Row::bounded(
@@ -77,9 +78,9 @@ pub async fn cold(Observed { dancu, disk }: &mut Observed, when: &str) -> Measur
         ),
         Row::bounded(
             &format!("memory a person for the projection {when}"),
-            (dancu.metric(0, "dancu_projection_bytes").await? / dancu.people as f64, Unit::Number),
+            (dancu.metric(0, "dancu_projection_bytes").await? / projected, Unit::Number),
             Bound::AtMost(100.0),
-            format!("{} people, loaded in {warm_up:.0} s", dancu.metric(0, "dancu_projection_people").await?),
+            format!("{projected} people, loaded in {warm_up:.0} s"),
         ),
     ];
     Ok((rows, json!({ "table_bytes": bytes, "reads": reads, "verifications": verifications })))

@@ -98,7 +98,7 @@ impl Projection {
         self.ids.get(number.as_bytes()).filter(|_| !self.is_disabled())
     }
 
-    /// These fields of a person's newest version, if the projection has them all. See [`summary`] for what is left out.
+    /// These fields of a person's newest version, if the projection has them all. See [`summary`] for what is omitted.
     pub fn person(&self, uid: u64, fields: Fields) -> Option<Box<PersonRow>> {
         if self.is_disabled() || !summary::has(fields) {
             return None;

@@ -127,7 +127,7 @@ mod tests {
 
     use super::*;
 
-    /// The load reads a snapshot of the table while the writer goes on, with any amount of room.
+    /// The load reads a snapshot of the table while the writer continues, with any amount of room.
     #[test]
     fn summaries_are_never_outdated_and_stay_within_the_budget() {
         for seed in 0..300 {
