@@ -279,15 +279,19 @@ fn precision_text(precision: &str) -> &str {
 
 /// Formats the value of a claim.
 fn claim_text(claim: &Value) -> String {
-    const OTHER_MEMBERS: [&str; 3] = ["attribute", "required_strength", "weakest_permitted"];
+    const OTHER_MEMBERS: [&str; 4] = ["attribute", "on", "required_strength", "weakest_permitted"];
     let mut members = claim.as_object().into_iter().flatten();
-    match members.find(|(name, _)| !OTHER_MEMBERS.contains(&name.as_str())) {
+    let value = match members.find(|(name, _)| !OTHER_MEMBERS.contains(&name.as_str())) {
         Some((name, age)) if name == "age" => {
             format!("≥ {}, {}", age["at_least"], value_text("birth_date", &age["on"]))
         }
         Some((name, date)) if name == "date" => value_text("birth_date", date),
         Some((name, value)) => value_text(name, value),
         None => String::new(),
+    };
+    match claim.get("on") {
+        Some(on) => format!("{value}, {}", localize(m::VerifyAsOf { date: value_text("birth_date", on) })),
+        None => value,
     }
 }
 
@@ -438,5 +442,11 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), "\u{FEFF}a.b\r\n  .c~d\te~\n").unwrap();
         assert_eq!(read(file.path()).ok().as_deref(), Some("a.b.c~de~"));
+    }
+
+    #[test]
+    fn claim_about_a_date_shows_that_date() {
+        let claim = json!({ "attribute": "nationality", "on": "2010-01-02", "text": "VN" });
+        assert_eq!(claim_text(&claim), "VN, on 2010-01-02");
     }
 }

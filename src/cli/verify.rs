@@ -3,7 +3,9 @@
 
 use std::process::ExitCode;
 
+use dancu_domain::matching;
 use dancu_lists::import::{address, typed};
+use dancu_messages::api;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
@@ -33,6 +35,8 @@ pub struct Args {
     // The node derives the card's claims, so `--require` could not apply to them.
     #[arg(long, value_name = "TEXT", group = "PersonArgs", conflicts_with = "require", help = tr(m::HELP_VERIFY_QR))]
     qr: Option<String>,
+    #[arg(long, value_name = "DATE", value_parser = dates::date, help = tr(m::HELP_VERIFY_TRUE_ON))]
+    true_on: Option<PartialDate>,
     #[command(flatten)]
     freshness: Freshness,
     #[command(flatten)]
@@ -55,7 +59,15 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
 }
 
 async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
-    let claims = args.claims.list(args.require);
+    let mut claims = args.claims.list(args.require);
+    // Names and the other attributes have no periods, and only identify the person.
+    claims
+        .iter_mut()
+        .filter(|claim| matching::has_periods(claim.attribute()))
+        .for_each(|claim| claim.on = args.true_on);
+    if args.true_on.is_some() && claims.iter().all(|claim| claim.on.is_none()) {
+        return Err(Failure::Input(localize(api::CLAIM_DATE_ATTRIBUTES)));
+    }
     let subject = match args.qr {
         Some(card_qr) => Subject { key: None, claims, card_qr },
         None if claims.is_empty() => return Err(Failure::Input(localize(m::VERIFY_NO_CLAIMS))),
@@ -68,6 +80,9 @@ async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     } else {
         client.verify(subject, options).await?
     };
+    if args.true_on.is_some() && answer.verdicts.iter().all(|verdict| verdict.on.is_none()) {
+        return Err(Failure::Input(localize(m::VERIFY_DATE_IGNORED)));
+    }
     args.receipt.save(answer.receipt.as_ref())?;
     let how = answer.resolution.clone().unwrap_or_default();
     let json = || {
@@ -105,7 +120,9 @@ fn scope(subject: &Subject) -> String {
 fn answer_text(answer: &VerifyResponse) -> String {
     let row = |v: &AttributeVerdict| {
         let words = [word(v.attribute()), word(v.verdict()), word(v.strength())].map(language::word);
-        words.into_iter().chain([note(v)]).collect()
+        let day = v.on.map(|on| localize(m::VerifyAsOf { date: dancu_ui::words::date(on) }));
+        let notes: Vec<_> = day.into_iter().chain([note(v)]).filter(|note| !note.is_empty()).collect();
+        words.into_iter().chain([notes.join("; ")]).collect()
     };
     let shown = table(
         &[tr(m::COLUMN_CLAIM), tr(m::COLUMN_VERDICT), tr(m::COLUMN_STRENGTH), tr(m::COLUMN_NOTE)],

@@ -25,7 +25,7 @@ calls! {
     /// # Errors
     /// `CREDENTIAL_NOT_FOUND`, any reason of `INVALID_ARGUMENT`, or an unknown outcome.
     write update_credential(credential: Credential) -> WriteResponse =
-        update_credential(UpdateCredentialRequest { credential: Some(credential) });
+        update_credential(UpdateCredentialRequest { credential: Some(credential), holder: None });
 
     /// Suspends a credential.
     ///
@@ -33,21 +33,49 @@ calls! {
     /// `CREDENTIAL_NOT_FOUND`, `EVENT_CONFLICT` when it was revoked, any reason of `INVALID_ARGUMENT`, or an unknown
     /// outcome.
     write suspend_credential(credential: CredentialKey, since: PartialDate) -> WriteResponse =
-        suspend_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since) });
+        suspend_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since), holder: None });
 
     /// Ends the suspension of a credential.
     ///
     /// # Errors
     /// As [`Client::suspend_credential`].
     write unsuspend_credential(credential: CredentialKey, since: PartialDate) -> WriteResponse =
-        unsuspend_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since) });
+        unsuspend_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since), holder: None });
 
     /// Revokes a credential permanently.
     ///
     /// # Errors
     /// As [`Client::suspend_credential`].
     write revoke_credential(credential: CredentialKey, since: PartialDate) -> WriteResponse =
-        revoke_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since) });
+        revoke_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since), holder: None });
+
+    /// Like [`Client::update_credential`], for a birth or marriage certificate whose number has several holders.
+    ///
+    /// # Errors
+    /// As that method.
+    write update_credential_of(holder: Option<PersonKey>, credential: Credential) -> WriteResponse =
+        update_credential(UpdateCredentialRequest { credential: Some(credential), holder });
+
+    /// Like [`Client::suspend_credential`], for a birth or marriage certificate whose number has several holders.
+    ///
+    /// # Errors
+    /// As that method.
+    write suspend_credential_of(holder: Option<PersonKey>, credential: CredentialKey, since: PartialDate) -> WriteResponse =
+        suspend_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since), holder });
+
+    /// Like [`Client::unsuspend_credential`], for a birth or marriage certificate whose number has several holders.
+    ///
+    /// # Errors
+    /// As that method.
+    write unsuspend_credential_of(holder: Option<PersonKey>, credential: CredentialKey, since: PartialDate) -> WriteResponse =
+        unsuspend_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since), holder });
+
+    /// Like [`Client::revoke_credential`], for a birth or marriage certificate whose number has several holders.
+    ///
+    /// # Errors
+    /// As that method.
+    write revoke_credential_of(holder: Option<PersonKey>, credential: CredentialKey, since: PartialDate) -> WriteResponse =
+        revoke_credential(CredentialStatusRequest { credential: Some(credential), since: Some(since), holder });
 
     /// Lists the credentials of a person.
     ///

@@ -36,7 +36,7 @@ use dancu_proto::registry::{
     Credential, CredentialStatus, CredentialType, CredentialVerdict, DatePrecision, PartialDate, Person,
 };
 
-use super::date;
+use super::{date, text};
 
 /// The last year in which a CMND was valid (law 26/2023/QH15, article 46).
 const LAST_CMND_YEAR: u32 = 2024;
@@ -90,6 +90,19 @@ pub(crate) fn is_later(issued_on: Option<&PartialDate>, replaced: Option<&Partia
 /// Whether the number of this type of document is its holder's personal id.
 pub(crate) fn carries_personal_id(kind: CredentialType) -> bool {
     is_for_citizens(kind) || kind == CredentialType::IdentityCertificate
+}
+
+/// Whether this type of document is a birth or marriage certificate.
+#[doc(hidden)]
+pub fn is_certificate(kind: CredentialType) -> bool {
+    matches!(kind, CredentialType::BirthCertificate | CredentialType::MarriageCertificate)
+}
+
+/// Whether two certificates of one type and number may be the same document, because no issuing authority tells them apart.
+#[doc(hidden)]
+pub fn is_same_certificate(one: &Credential, other: &Credential) -> bool {
+    let [one, other] = [one, other].map(|it| text::folded(&it.issuing_authority));
+    one.is_empty() || other.is_empty() || one == other
 }
 
 /// Whether this type of document is a citizen's identity card.
@@ -150,8 +163,7 @@ fn supersedes(new: &Credential, old: &Credential, on: &PartialDate) -> bool {
 /// may not see it, an identity card is at best UNDETERMINED.
 pub fn verdict_for(holder: &Person, credential: &Credential, on: &PartialDate) -> CredentialVerdict {
     use CredentialVerdict::{Expired, InForce, Revoked, Undetermined};
-    let outlives_holder =
-        matches!(credential.r#type(), CredentialType::BirthCertificate | CredentialType::MarriageCertificate);
+    let outlives_holder = is_certificate(credential.r#type());
     let died = holder.physical_status.and_then(|status| status.since);
     if holder.is_dead() && !outlives_holder && !died.is_some_and(|died| date::surely_before(on, &died)) {
         return CredentialVerdict::HolderDeceased;

@@ -100,6 +100,18 @@ fn day_number(day: &PartialDate) -> u32 {
     365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day.day - 1
 }
 
+/// The day before a valid date. A date without a day stays as it is, because that day may be in the same month.
+pub(crate) fn day_before(date: &PartialDate) -> PartialDate {
+    match *date {
+        PartialDate { day: 0, .. } => *date,
+        PartialDate { year, month: 1, day: 1 } => PartialDate { year: year - 1, month: 12, day: 31 },
+        PartialDate { year, month, day: 1 } => {
+            PartialDate { year, month: month - 1, day: days_in_month(year, month - 1) }
+        }
+        PartialDate { day, .. } => PartialDate { day: day - 1, ..*date },
+    }
+}
+
 /// The same date some years later; 29 February becomes 28 February where the later year has none.
 pub fn years_after(date: &PartialDate, years: u32) -> PartialDate {
     let year = date.year + years;

@@ -12,6 +12,8 @@
 //! | A child is Vietnamese by descent or by birth in Viet Nam, in the cases that `command::inheritance` lists. | law 24/2008/QH12 articles 15 to 17 | 1 July 2009 |
 //! | A child [under 18](ADULT) resides with the parents. | law 68/2020/QH14 article 12 | 1 July 2021 |
 //! | The members of a household live at one lawful residence, and one of them is its head. | law 68/2020/QH14 article 10 | 1 July 2021 |
+//! | A person has one permanent and at most one temporary residence at a time. | law 68/2020/QH14 article 3 | 1 July 2021 |
+//! | The registration of a permanent residence can be deleted, on one of nine grounds. | law 68/2020/QH14 article 24 | 1 July 2021 |
 //! | A temporary residence lasts at most [two years](TEMPORARY_YEARS) and can be extended any number of times. | law 68/2020/QH14 article 27 | 1 July 2021 |
 //! | There are 34 provinces and no districts. The earlier administrative units are [abolished](MERGER). | decision 19/2025/QD-TTg | 1 July 2025 |
 //! | The law defines the contents of a record and the 12-digit personal id. | law 26/2023/QH15 articles 9 and 12 | 1 July 2024 |

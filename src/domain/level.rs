@@ -41,6 +41,11 @@
 //! | | Officers have certificates. A policy can require one and a case number, and limit the people whom an officer reads in a day. |
 //! | | An operator can lift an agency's failed verification attempts of a period. Each attempt records its time. |
 //! | | A restored or recovered cluster derives its first revision and uid from the time. Token keys record when they changed. |
+//! | 5 | Life events are stored as dated [facts](crate::facts), may arrive in any order, and can all be annulled. |
+//! | | There are events for recognizing a parent, changing a nationality and deleting a permanent residence. |
+//! | | The number of a birth or marriage certificate is unique only for its issuer, and both spouses may hold one certificate. |
+//! | | A deactivated person's death can be recorded, and their documents suspended or revoked. |
+//! | | The audit record of a write has its direction. |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
@@ -58,7 +63,7 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, Credential, CredentialType, Operation, PersonKey, Rejection, Write,
+    AccessPolicy, Agency, Credential, CredentialType, Event, Operation, PersonKey, Rejection, Write,
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::put_policy_item::Item;
@@ -72,7 +77,7 @@ use super::policy::refusal::named;
 pub const LOWEST: u32 = 0;
 
 /// The highest cluster version that this build supports.
-pub const HIGHEST: u32 = 4;
+pub const HIGHEST: u32 = 5;
 
 /// From this cluster version on, the log contains the rows that the leader decided.
 pub const CHANGES: u32 = 2;
@@ -88,6 +93,9 @@ pub const STATE_MARKS: u32 = 3;
 /// version, to documents, nationalities, moves and births, are listed in the table above.
 pub const STANDING: u32 = 4;
 
+/// From this cluster version on, a row stores the facts from which its record is computed.
+pub const FACTS: u32 = 5;
+
 /// Operations added after the first release, each with the cluster version that introduced it.
 const NEW_OPERATIONS: [(Operation, u32); 5] = [
     (Operation::Statistics, CHANGES),
@@ -99,6 +107,9 @@ const NEW_OPERATIONS: [(Operation, u32); 5] = [
 
 /// Maximum confirmed plausibility warnings that builds before [`STANDING`] accept in a request context.
 const CONFIRMED_BEFORE_STANDING: usize = 16;
+
+/// The same for builds before [`FACTS`].
+const CONFIRMED_BEFORE_FACTS: usize = 32;
 
 /// Whether this build supports a cluster version.
 pub fn is_known(level: u32) -> bool {
@@ -117,6 +128,7 @@ pub fn added(level: u32) -> &'static str {
         STANDING => {
             "policies that require a living person, replacement of documents, statelessness, dates of moves"
         }
+        FACTS => "life events as dated facts, in any order, each of which can be annulled",
         _ => "",
     }
 }
@@ -159,7 +171,9 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::BeginCluster(begin)) => needed_if(begin.resume_at != 0, STANDING).max(CHANGES),
     };
     let has_proven_officer = command.context.as_ref().is_some_and(|context| context.officer_proven);
-    of_op.max(needed_if(confirmed > CONFIRMED_BEFORE_STANDING || has_proven_officer, STANDING))
+    of_op
+        .max(needed_if(confirmed > CONFIRMED_BEFORE_FACTS, FACTS))
+        .max(needed_if(confirmed > CONFIRMED_BEFORE_STANDING || has_proven_officer, STANDING))
 }
 
 /// The cluster version that introduced a type of credential.
@@ -188,8 +202,19 @@ fn of_write(write: &Write) -> u32 {
         of_credential_type(credential.r#type).max(needed_if(is_replacement, STANDING))
     };
     let keys = named(write).into_iter().map(|(_, key)| of_key(Some(&key)));
-    let rest = [needed_if(is_annulment(write), 1), needed_if(needs_version_4(write), STANDING)];
+    let is_new_event = matches!(&write.write, Some(Kind::Event(event)) if needs_facts(event));
+    let rest = [
+        needed_if(is_annulment(write), 1),
+        needed_if(needs_version_4(write), STANDING),
+        needed_if(is_new_event, FACTS),
+    ];
     keys.chain(credentials_in(write).iter().map(of_credential)).chain(rest).max().unwrap_or_default()
+}
+
+/// Whether an event is of a kind that [`FACTS`] introduced.
+pub(crate) fn needs_facts(event: &Event) -> bool {
+    use Life::{AnnulFact, Deregistration, NationalityChange, Recognition};
+    matches!(event.event, Some(AnnulFact(_) | Recognition(_) | NationalityChange(_) | Deregistration(_)))
 }
 
 /// The credentials whose content a write carries.

@@ -14,6 +14,8 @@
 //! | past | the versions before the protection, the provenance, and links to the person that relatives have lost |
 //! | any, even if it has ended | the protection itself |
 //!
+//! [`crate::facts::Visible`] applies a veil to the facts.
+//!
 //! # Deliberately absent
 //!
 //! * A marker in place of hidden data. It would tell anybody who is at risk.
@@ -21,7 +23,7 @@
 //!   them too. Hiding it automatically would cut off people whom no decision names, and would tell them that a relative is protected.
 //!   Only a newborn inherits a protection, and its later extensions.
 
-use dancu_proto::registry::{PartialDate, Person, PersonField as F, Protection, ProtectionKind};
+use dancu_proto::registry::{FactKind, PartialDate, Person, PersonField as F, Protection, ProtectionKind};
 use dancu_proto::store::PersonRow;
 
 use crate::date::surely_before;
@@ -124,6 +126,8 @@ impl Veil {
     pub fn over(self, mut row: PersonRow) -> Option<PersonRow> {
         let person = row.person.as_mut().filter(|person| !self.seals(person.record_revision))?;
         self.hide_values(person);
+        // A reader gets facts only through `facts::Visible`.
+        row.facts.clear();
         if self.whereabouts || self.sealed_before == Some(person.record_revision) {
             row.written_by = None;
             row.annuls.iter_mut().for_each(|annulment| annulment.grounds = None);
@@ -136,6 +140,7 @@ impl Veil {
         if let Some(person) = &mut row.person {
             let whereabouts = self.whereabouts || self.seals(person.record_revision);
             Self { whereabouts, ..self }.hide_values(person);
+            row.facts.retain(|fact| !whereabouts || fact.kind() != FactKind::PermanentResidence);
         }
         row
     }

@@ -112,11 +112,26 @@ impl Kind {
                 "source" => "event.source".to_owned(),
                 // If only one partner is given, the API expects that partner in `one`.
                 "other" if count("one") == 0 => format!("{}.one", self.place),
+                "relative" if part.name == "other" && count("one") == 0 => format!("{}.person", self.place),
                 path => format!("{}.{}", self.place, path.replace("[]", &format!("[{row}]"))),
             };
             *FieldPath::new(&path).slot(&mut change) = value.clone();
         }
+        for (field, value) in self.implied(count("temporary") > 0) {
+            *FieldPath::new(&format!("{}.{field}", self.place)).slot(&mut change) = value;
+        }
         json::read_value(&change).map_err(|error| Conflict { part: "", message: malformed_message(&error) })
+    }
+
+    /// The fields that the name of a kind implies, for the kinds that annul a fact.
+    fn implied(&self, is_temporary: bool) -> Vec<(&'static str, Value)> {
+        match self.name {
+            "annul-divorce" => vec![("kind", json!("marriage")), ("divorce", json!(true))],
+            "annul-move" if is_temporary => vec![("kind", json!("temporary_residence"))],
+            "annul-move" => vec![("kind", json!("permanent_residence"))],
+            "annul-parent" => vec![("kind", json!("parentage"))],
+            _ => Vec::new(),
+        }
     }
 }
 

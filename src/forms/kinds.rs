@@ -2,38 +2,15 @@
 //! command-line option of `dancu event` and as a field in the web console's form.
 
 use super::kind::Rule::{Free, Needed, Unless, Usual, With, Without};
-use super::kind::{Kind, Part, hinted, part};
+use super::kind::{Kind, hinted, part};
+use super::parts::{
+    CHILD, DECISION, FATHER, ID, MAN, MOTHER, NEW_ID, NEW_ROLE, ON, REASON, SOURCE, STAYS_OUT, WOMAN,
+};
 use super::values::{
     self, ADDRESS, DATE, DOCUMENT, EMAILS, ETHNICITY, FLAG, GENDER, NAME, NATIONALITY, NUMBER, OTHER, PERSON,
     PHONES, PLACE, RESIDENCE, ROLE, STATED, text,
 };
 use crate::m;
-
-const REASON: Part = hinted(
-    "reason",
-    "grounds.reason",
-    text("REASON"),
-    Needed,
-    (m::PART_REASON_HELP, m::PART_REASON_LABEL, m::PART_REASON_HINT),
-);
-const DECISION: Part = hinted(
-    "decision",
-    "grounds.legal_basis",
-    text("DECISION"),
-    Needed,
-    (m::PART_DECISION_HELP, m::PART_DECISION_LABEL, m::PART_DECISION_HINT),
-);
-const NEW_ROLE: Part =
-    part("role", "household.role", ROLE, Without("stays-out"), (m::PART_ROLE_HELP, m::PART_ROLE_LABEL));
-const STAYS_OUT: Part =
-    part("stays-out", "household.stays_out", FLAG, Free, (m::PART_STAYS_OUT_HELP, m::PART_STAYS_OUT_LABEL));
-const NEW_ID: Part = hinted(
-    "place",
-    "new_personal_id",
-    values::NEW_ID,
-    Free,
-    (m::PART_PLACE_HELP, m::PART_PLACE_LABEL, m::PART_PLACE_HINT),
-);
 
 /// All kinds.
 pub const KINDS: &[Kind] = &[
@@ -258,6 +235,61 @@ pub const KINDS: &[Kind] = &[
         ],
     },
     Kind {
+        name: "recognize",
+        about: m::RECOGNIZE_TITLE,
+        place: "event.recognition",
+        any_of: &["mother", "father"],
+        parts: &[
+            part("child", "child", PERSON, Needed, CHILD),
+            part("mother", "mother", PERSON, Free, MOTHER),
+            part("father", "father", PERSON, Free, FATHER),
+            ON,
+            SOURCE,
+        ],
+    },
+    Kind {
+        name: "nationality",
+        about: m::NATIONALITY_TITLE,
+        place: "event.nationality_change",
+        any_of: &[],
+        parts: &[
+            ID,
+            part(
+                "nationality",
+                "nationalities",
+                NATIONALITY,
+                Needed,
+                (m::NATIONALITY_LIST_HELP, m::NATIONALITY_LIST_LABEL),
+            ),
+            ON,
+            SOURCE,
+        ],
+    },
+    Kind {
+        name: "deregister",
+        about: m::DEREGISTER_TITLE,
+        place: "event.deregistration",
+        any_of: &[],
+        parts: &[
+            ID,
+            ON,
+            part(
+                "reason",
+                "grounds.reason",
+                text("REASON"),
+                Needed,
+                (m::DEREGISTER_REASON_HELP, m::DEREGISTER_REASON_LABEL),
+            ),
+            part(
+                "decision",
+                "grounds.legal_basis",
+                text("DECISION"),
+                Needed,
+                (m::DEREGISTER_DECISION_HELP, m::DEREGISTER_DECISION_LABEL),
+            ),
+        ],
+    },
+    Kind {
         name: "number",
         about: m::NUMBER_TITLE,
         place: "number",
@@ -338,22 +370,76 @@ pub const KINDS: &[Kind] = &[
         place: "event.annul_marriage",
         any_of: &[],
         parts: &[
+            part("one", "one", PERSON, Unless(&["other"]), MAN),
+            part("other", "other", OTHER, Free, WOMAN),
+            REASON,
+            DECISION,
+        ],
+    },
+    Kind {
+        name: "annul-divorce",
+        about: m::ANNUL_DIVORCE_TITLE,
+        place: "event.annul_fact",
+        any_of: &[],
+        parts: &[
+            part("one", "person", PERSON, Unless(&["other"]), MAN),
+            part("other", "relative", OTHER, Free, WOMAN),
+            REASON,
+            DECISION,
+        ],
+    },
+    Kind {
+        name: "annul-move",
+        about: m::ANNUL_MOVE_TITLE,
+        place: "event.annul_fact",
+        any_of: &[],
+        parts: &[
+            ID,
             part(
-                "one",
-                "one",
-                PERSON,
-                Unless(&["other"]),
-                (m::ANNUL_MARRIAGE_ONE_HELP, m::ANNUL_MARRIAGE_ONE_LABEL),
-            ),
-            part(
-                "other",
-                "other",
-                OTHER,
+                "temporary",
+                "kind",
+                FLAG,
                 Free,
-                (m::ANNUL_MARRIAGE_OTHER_HELP, m::ANNUL_MARRIAGE_OTHER_LABEL),
+                (m::ANNUL_MOVE_TEMPORARY_HELP, m::ANNUL_MOVE_TEMPORARY_LABEL),
             ),
             REASON,
             DECISION,
+            NEW_ROLE,
+            STAYS_OUT,
+        ],
+    },
+    Kind {
+        name: "annul-parent",
+        about: m::ANNUL_PARENT_TITLE,
+        place: "event.annul_fact",
+        any_of: &["mother", "father"],
+        parts: &[
+            part("child", "person", PERSON, Needed, CHILD),
+            part("mother", "relative", PERSON, Without("father"), MOTHER),
+            part("father", "relative", PERSON, Free, FATHER),
+            REASON,
+            DECISION,
+        ],
+    },
+    Kind {
+        name: "annul-fact",
+        about: m::ANNUL_FACT_TITLE,
+        place: "event.annul_fact",
+        any_of: &[],
+        parts: &[
+            ID,
+            part("kind", "kind", values::FACT, Needed, (m::ANNUL_FACT_KIND_HELP, m::ANNUL_FACT_KIND_LABEL)),
+            part(
+                "number",
+                "number",
+                values::ORDINAL,
+                Needed,
+                (m::ANNUL_FACT_NUMBER_HELP, m::ANNUL_FACT_NUMBER_LABEL),
+            ),
+            REASON,
+            DECISION,
+            NEW_ROLE,
+            STAYS_OUT,
         ],
     },
     Kind {

@@ -10,6 +10,7 @@ mod inherited;
 pub mod kind;
 pub mod kinds;
 mod names;
+mod parts;
 pub mod values;
 
 pub use self::change::{Change, cannot_check};

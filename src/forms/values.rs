@@ -2,13 +2,14 @@
 //! as `17/05/1990` for a date. See `dancu_lists::import::typed`.
 
 use std::ffi::OsStr;
+use std::num::NonZeroU32;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command, ValueEnum};
 use dancu_domain::{card, units};
 use dancu_lists::import::{address, is_called, typed};
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{Gender, HouseholdRole, PersonKey, ResidenceKind, UnitEdition};
+use dancu_proto::registry::{FactKind, Gender, HouseholdRole, PersonKey, ResidenceKind, UnitEdition};
 use dancu_ui::json;
 use dancu_ui::language::{Message, localize};
 use serde_json::{Value, json};
@@ -79,7 +80,13 @@ pub const ADDRESS: As = of(Input::Address, "ADDRESS", |text| Ok(json!(address(te
 /// An ethnicity, by its name or code.
 pub const ETHNICITY: As = of(Input::Text, "ETHNICITY", |text| typed("ethnicity", text));
 /// A nationality, by the name of the country or its code.
-pub const NATIONALITY: As = of(Input::Text, "NATIONALITY", |text| typed("nationalities", text));
+pub const NATIONALITY: As = of(Input::Text, "NATIONALITY", |text| {
+    let mut all = Vec::new();
+    for one in text.split([',', ';']) {
+        all.extend(typed("nationalities", one.trim())?.as_array().into_iter().flatten().cloned());
+    }
+    Ok(all.into())
+});
 /// The number of a document.
 pub const DOCUMENT: As = of(Input::Text, "DOCUMENT", |text| Ok(json!({ "document": text })));
 /// The code of a place of birth registration.
@@ -110,6 +117,14 @@ pub const ROLE: As = one_of::<HouseholdRole>("ROLE", |text| {
 /// A kind of residence, by its name in the API.
 pub const RESIDENCE: As =
     one_of::<ResidenceKind>("KIND", |text| check_enum::<ResidenceKind>(json!(text), Message::verbatim("")));
+
+/// A kind of fact, by its name in the API.
+pub const FACT: As =
+    one_of::<FactKind>("KIND", |text| check_enum::<FactKind>(json!(text), Message::verbatim("")));
+/// The number of a fact.
+pub const ORDINAL: As = of(Input::Text, "NUMBER", |text| {
+    text.parse::<NonZeroU32>().map(|number| json!(number)).map_err(|_| m::VALUE_INVALID_FACT_NUMBER.into())
+});
 
 /// Parses a person key, or the QR code of an identity card.
 fn person(text: &str) -> Result<Value, Message> {

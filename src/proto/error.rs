@@ -161,6 +161,10 @@ pub fn doubt_message(doubt: Doubt) -> Option<Text> {
         Doubt::AdoptersNotMarried => api::DOUBT_ADOPTERS_NOT_MARRIED,
         Doubt::LeavesHousehold => api::DOUBT_LEAVES_HOUSEHOLD,
         Doubt::NoHead => api::DOUBT_NO_HEAD,
+        Doubt::UnendedMarriage => api::DOUBT_UNENDED_MARRIAGE,
+        Doubt::EarlierFact => api::DOUBT_EARLIER_FACT,
+        Doubt::OlderThanRecord => api::DOUBT_OLDER_THAN_RECORD,
+        Doubt::AnnulledBefore => api::DOUBT_ANNULLED_BEFORE,
         Doubt::Unspecified => return None,
     })
 }

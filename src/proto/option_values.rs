@@ -9,7 +9,7 @@ use clap::builder::PossibleValue;
 use crate::error::doubt_text;
 use crate::json::{Words, named, word};
 use crate::registry::{
-    BloodType, Doubt, EidLevel, Gender, HouseholdRole, LegalBasis, MaritalStatus, PersonStatus,
+    BloodType, Doubt, EidLevel, FactKind, Gender, HouseholdRole, LegalBasis, MaritalStatus, PersonStatus,
     PhysicalStatusKind, ProtectionKind, ResidenceKind, UnitEdition,
 };
 
@@ -33,7 +33,7 @@ macro_rules! options {
 
 options! {
     Gender UnitEdition PhysicalStatusKind BloodType MaritalStatus HouseholdRole EidLevel ResidenceKind PersonStatus Doubt LegalBasis
-    ProtectionKind
+    ProtectionKind FactKind
 }
 
 /// The help text for a value whose name is not self-explanatory.

@@ -50,6 +50,7 @@ impl RelationKind {
             Self::Father | Self::Mother => &[Self::Child],
             Self::Child => &[Self::Father, Self::Mother],
             Self::Spouse => &[Self::Spouse],
+            Self::SpouseUntilDeath => &[Self::SpouseUntilDeath],
             Self::LegalRepresentative => &[Self::Represented],
             Self::Represented => &[Self::LegalRepresentative],
             Self::Unspecified => &[],

@@ -10,17 +10,17 @@
 //! death: died on 2026-12-20
 //! ```
 //!
-//! The registry stores versions of records, not events, so the event is inferred from the difference between two versions. A
-//! divorce and the death of a spouse change a record in the same way, so [`marriage_ends`] consults the spouse's record.
+//! The event is inferred from the difference between two versions, and followed by the facts that it changed. In a version without
+//! facts, a divorce looks like the death of the spouse, so [`marriage_ends`] consults the spouse's record.
 
 use std::collections::{BTreeSet, HashMap};
 
 use dancu_client::Client;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AnnulledKind, Annulment, Consistency, Credential, MaritalStatus, Person, PersonField, PersonStatus,
-    PersonVersion, PhysicalStatus, PhysicalStatusKind, Protection, ReadOptions, RelatedPerson, RelationKind,
-    RequestContext,
+    AnnulledKind, Annulment, Consistency, Credential, EndCause, FactKind, MaritalStatus, Person, PersonField,
+    PersonStatus, PersonVersion, PhysicalStatus, PhysicalStatusKind, Protection, ReadOptions, RelatedPerson,
+    RelationKind, RequestContext,
 };
 use serde_json::{Map, Value, json};
 
@@ -44,6 +44,7 @@ pub fn versions_json(versions: &[PersonVersion]) -> Vec<Value> {
             "purpose": by.purpose,
             "confirmed": confirmed(v),
             "created": v.created,
+            "facts": v.facts,
             "annuls": v.annuls.as_ref().map(|annuls| {
                 let grounds = annuls.grounds.clone().unwrap_or_default();
                 json!({
@@ -75,13 +76,23 @@ pub struct Line {
 #[derive(Default)]
 pub struct MarriageEnds(HashMap<u64, Text>);
 
-/// Finds out whether each marriage that ends in `versions` (newest first) ended by divorce or by the spouse's death. For each one,
-/// it reads whether the spouse was alive at that revision, and the audit trail records that access. If the read fails, for example
+/// Finds out whether each marriage that ends in `versions` (newest first) ended by divorce or by the spouse's death. For one without
+/// a fact, it reads whether the spouse was alive at that revision, and the audit trail records that access. If the read fails, for example
 /// because the agency may not see the spouse, the history reports only that the marriage ended.
 pub async fn marriage_ends(client: &Client, versions: &[PersonVersion]) -> MarriageEnds {
     let mut ends = HashMap::new();
     for (later, earlier) in versions.iter().zip(versions.iter().skip(1)) {
         let Some((spouse, revision)) = former_spouse(earlier, later) else { continue };
+        let marriage =
+            later.facts.iter().rfind(|it| it.kind() == FactKind::Marriage && it.other_uid == spouse);
+        if let Some(marriage) = marriage {
+            match marriage.ended_by() {
+                EndCause::Divorce => ends.insert(revision, m::HISTORY_EVENT_DIVORCE),
+                EndCause::SpouseDeath => ends.insert(revision, m::HISTORY_EVENT_WIDOWED),
+                _ => None,
+            };
+            continue;
+        }
         let options =
             ReadOptions { consistency: Consistency::AsOf.into(), revision, ..ReadOptions::default() };
         let read =
@@ -123,7 +134,8 @@ pub fn lines(
 /// Returns the uids of the relatives that the versions refer to.
 pub fn relatives(versions: &[PersonVersion]) -> BTreeSet<u64> {
     let people = versions.iter().filter_map(|version| version.person.as_ref());
-    people.flat_map(|person| &person.relations).map(|relative| relative.person_uid).collect()
+    let of_facts = versions.iter().flat_map(|version| &version.facts).map(|fact| fact.other_uid);
+    people.flat_map(|person| &person.relations).map(|relative| relative.person_uid).chain(of_facts).collect()
 }
 
 fn line(
@@ -144,12 +156,17 @@ fn line(
     let oldest = if version.created { m::HISTORY_CREATED } else { m::HISTORY_OLDEST };
     let change =
         earlier.map_or_else(|| tr(oldest).to_owned(), |earlier| change(earlier, version, names, ends));
+    let revision = version.person.as_ref().map_or(0, |person| person.record_revision);
+    let facts = crate::facts::changed_at(&version.facts, revision, names);
     let restored = version.person.iter().flat_map(restored_protections);
     let restored = restored.map(|it| localize(m::HistoryProtectionRestored { decision: &it.decision }));
-    let change =
-        annulled.into_iter().chain([change, confirmed]).chain(restored).filter(|text| !text.is_empty());
+    let change = annulled
+        .into_iter()
+        .chain([change, facts, confirmed])
+        .chain(restored)
+        .filter(|text| !text.is_empty());
     Line {
-        revision: version.person.as_ref().map_or(0, |person| person.record_revision),
+        revision,
         written_at_ms: version.written_at_ms,
         officer: officer::label(&by),
         agency: by.agency_id,
@@ -215,6 +232,7 @@ fn annulment(annuls: &Annulment) -> String {
         AnnulledKind::Marriage => m::HISTORY_ANNULLED_MARRIAGE,
         AnnulledKind::Merge => m::HISTORY_ANNULLED_MERGE,
         AnnulledKind::Cancellation => m::HISTORY_ANNULLED_CANCELLATION,
+        AnnulledKind::Fact => m::HISTORY_ANNULLED_FACT,
         AnnulledKind::Unspecified => m::HISTORY_ANNULLED_UNSPECIFIED,
     });
     let grounds = annuls.grounds.clone().unwrap_or_default();

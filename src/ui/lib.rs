@@ -9,6 +9,7 @@ pub mod audit;
 pub mod cluster;
 pub mod connect;
 pub mod difference;
+pub mod facts;
 pub mod failure;
 pub mod figures;
 pub mod history;

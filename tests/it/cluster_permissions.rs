@@ -109,7 +109,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
     let assign = |replace| Some(AssignPersonalId { key: key(), new_personal_id: Some(NewPersonalId { place_code: "001".to_owned() }), replace });
     let create = || CreatePerson { person: Some(citizen(900)), accept_existing: true };
     let verify = || VerifyRequest { context: context(), subject: Some(subject()), ..VerifyRequest::default() };
-    let status = || CredentialStatusRequest { context: context(), credential: card(), since: Some(TODAY) };
+    let status = || CredentialStatusRequest { holder: None, context: context(), credential: card(), since: Some(TODAY) };
     let mask = || Some(prost_types::FieldMask { paths: vec!["phone_numbers".to_owned()] });
     let patch = || PatchPerson { key: key(), person: Some(Person { phone_numbers: vec!["0901234567".to_owned()], ..Person::default() }), update_mask: mask(), ..PatchPerson::default() };
     let death = || Event { event: Some(Life::Death(Death { person: key(), on: Some(TODAY), missing: true })), ..Event::default() };
@@ -147,7 +147,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
         ("UinManagement/ReissueUin", GenerateUinRequest { context: context(), assign: assign(true) }.encode_to_vec().into()),
         ("UinManagement/CancelUin", CancelUinRequest { context: context(), cancel: Some(CancelPersonalId { personal_id: personal_id(3) }) }.encode_to_vec().into()),
         ("Credentials/IssueCredential", IssueCredentialRequest { context: context(), key: key(), credential: credential() }.encode_to_vec().into()),
-        ("Credentials/UpdateCredential", UpdateCredentialRequest { context: context(), credential: credential() }.encode_to_vec().into()),
+        ("Credentials/UpdateCredential", UpdateCredentialRequest { holder: None, context: context(), credential: credential() }.encode_to_vec().into()),
         ("Credentials/SuspendCredential", status().encode_to_vec().into()),
         ("Credentials/UnsuspendCredential", status().encode_to_vec().into()),
         ("Credentials/RevokeCredential", status().encode_to_vec().into()),

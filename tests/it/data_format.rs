@@ -26,10 +26,13 @@
 //! The node of an encrypted fixture had the master key [`MASTER_KEY`] and an audit log. Its two imports were the first 30 and the
 //! last 10 people of `dancu generate --seed 7 --count 40`, followed by `dancu person get --uid 1 --officer officer-4711`.
 //!
-//! `scripts/make-fixture` creates the fixture `audit_trail`, which has a data directory of cluster version 4 and its backup. An
+//! `scripts/make-fixture` of release 0.4.0 created the fixture `audit_trail`, which has a data directory of cluster version 4 and its backup. An
 //! officer with a certificate and a daily limit registers, moves and reads two people, and another agency protects them. The
 //! snapshot has the first person, and only the Raft log has the second. The fixture also has the node's own output of
 //! `dancu cluster digest` and `dancu audit find`. Its protections last until 2399, and no retention period is set.
+//!
+//! Today's script creates `facts`, of cluster version 5. It adds one person with facts to the snapshot and one to the Raft log, and
+//! the output of `dancu person facts` for both.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -298,6 +301,35 @@ async fn data_format_of_a_backup_with_an_audit_trail_is_restored() {
     let cluster = serving(data).await;
     assert!(cluster.only(0).confirm_recovery().await.unwrap());
     has_trail_and_protections(&cluster, &fixture).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_cluster_version_5_keeps_its_facts_also_in_a_backup() {
+    let (_folder, fixture) = unpacked("facts");
+    let (restored, config) = (fixture.join("restored"), fixture.join("node.toml"));
+    let node = NodeConfig::loopback("central-1", Role::Central, &restored);
+    std::fs::write(&config, node.to_toml().unwrap()).unwrap();
+    let mut restore = command::dancu(["--json", "restore", "backup", "--key", "backup.key", "--config"]);
+    command::json(restore.arg(config).current_dir(&fixture), 0);
+
+    let node = start("central-1", &fixture.join("data")).await.unwrap();
+    let digest = saved(&fixture, "digest.json");
+    let found = node.digest(digest["revision"].as_u64().unwrap(), Instant::now() + TIMEOUT).await.unwrap();
+    assert_eq!(hex(&found.sha256), digest["sha256"]);
+    node.shutdown().await;
+
+    let cluster = serving(restored).await;
+    assert!(cluster.only(0).confirm_recovery().await.unwrap());
+    let (address, tls) =
+        (cluster.fleet.nodes[0].client_address(), cluster.certified.issuer.agency("DESK").unwrap());
+    for uid in ["2", "4"] {
+        let words =
+            ["person", "facts", "--uid", uid, "--json", "-e", &address, "--tls", tls.to_str().unwrap()];
+        let (found, facts) =
+            (command::json(&mut command::dancu(words), 0), saved(&fixture, &format!("facts-{uid}.json")));
+        assert_eq!(facts["facts"].as_array().unwrap().len(), 4);
+        assert!(includes(&found["facts"], &facts["facts"]), "{found}");
+    }
 }
 
 /// Overwrites bytes of a file.

@@ -117,12 +117,17 @@ fn register_desk_marriages_and_deaths() {
         here.event(&["marriage", &man, &woman, "--on", "10/10/1985"]);
         let by_name = ["marriage", &woman, "--unregistered", "Lê Văn Ông", "--on", "10/10/1985"];
         if dead == ["001055240511"] {
-            here.refuses(&by_name, "--confirm ended_marriage");
+            here.refuses(&by_name, "another marriage of this person was in force");
         }
         for id in [&man, &woman] {
             let record = there.record(id);
-            let status = (&record["marital_status"], &record["relations"]);
-            assert_eq!(status, (&json!("divorced_or_widowed"), &Value::Null), "{at}");
+            let is_dead = dead.iter().any(|dead| of_couple(dead) == *id);
+            assert_eq!(
+                record["marital_status"],
+                if is_dead { "married" } else { "divorced_or_widowed" },
+                "{at}"
+            );
+            assert_eq!(record["relations"][0]["kind"], "spouse_until_death", "{at}");
         }
     }
     // The date of a death was mistyped. The error explains how to correct it, and that procedure works.
@@ -189,7 +194,8 @@ fn register_desk_moves_and_households() {
     assert_eq!((&held(0)["since"], &held(0)["until"]), (&json!("2026-12-12"), &json!("2027-12-31")));
     assert_eq!(held(1), Value::Null, "one entry");
     stays(elsewhere, "01/01/2019", "31/12/2019");
-    stays(HOME, "12/12/2026", "31/12/2027");
+    stays(HOME, "20/12/2026", "31/12/2027");
+    assert_eq!(held(1)["until"], "2026-12-19", "the next stay ends it");
     assert_eq!((held(2).is_null(), held(3)), (false, Value::Null));
     is_consistent(&there);
     contradiction_is_found(&here);

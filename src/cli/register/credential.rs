@@ -9,8 +9,8 @@ use dancu_domain::card;
 use dancu_proto::registry::claim::Value as ClaimValue;
 use dancu_proto::registry::{
     Attribute, AttributeVerdict, Credential, CredentialKey, CredentialStatus, CredentialVerdict, PartialDate,
-    ReadCredentialsResponse, RequestContext, Verdict, VerifyCredentialRequest, VerifyCredentialResponse,
-    WriteResponse,
+    PersonKey, ReadCredentialsResponse, RequestContext, Verdict, VerifyCredentialRequest,
+    VerifyCredentialResponse, WriteResponse,
 };
 use dancu_ui::connect::{self, Connect, Freshness};
 use dancu_ui::failure::malformed;
@@ -34,6 +34,8 @@ pub struct Change {
     credential: CredentialKey,
     #[arg(long, value_parser = dates::date, help = tr(m::HELP_CREDENTIAL_CHANGE_SINCE))]
     since: Option<PartialDate>,
+    #[arg(long, value_name = "PERSON", value_parser = connect::person_key, help = tr(m::HELP_CREDENTIAL_HOLDER))]
+    holder: Option<PersonKey>,
 }
 
 impl Change {
@@ -43,12 +45,14 @@ impl Change {
         change: impl AsyncFnOnce(
             &Client,
             RequestContext,
+            Option<PersonKey>,
             CredentialKey,
             PartialDate,
         ) -> Result<WriteResponse, ClientError>,
     ) -> Result<ExitCode, Failure> {
         let (credential, since) = (self.credential, self.since.unwrap_or_else(time::today));
-        let send = async |client: &Client, context| change(client, context, credential, since).await;
+        let send =
+            async |client: &Client, context| change(client, context, self.holder, credential, since).await;
         self.submit.run(output, send).await
     }
 }
@@ -69,6 +73,8 @@ pub enum Command {
         submit: Submit,
         #[arg(help = tr(m::HELP_CREDENTIAL_UPDATE_CONTENT))]
         content: String,
+        #[arg(long, value_name = "PERSON", value_parser = connect::person_key, help = tr(m::HELP_CREDENTIAL_HOLDER))]
+        holder: Option<PersonKey>,
     },
     #[command(about = tr(m::HELP_CREDENTIAL_SUSPEND))]
     Suspend(Change),
@@ -101,6 +107,8 @@ pub struct Question {
     name: Option<String>,
     #[arg(long, value_parser = dates::date, help = tr(m::HELP_CREDENTIAL_VERIFY_BORN))]
     born: Option<PartialDate>,
+    #[arg(long, value_name = "PERSON", value_parser = connect::person_key, help = tr(m::HELP_CREDENTIAL_HOLDER))]
+    holder: Option<PersonKey>,
     #[command(flatten)]
     require: Require,
     #[command(flatten)]
@@ -118,15 +126,17 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             edit.run(output, async |client, context, key| client.issue_credential(context, key, paper).await)
                 .await
         }
-        Command::Update { submit, content } => {
+        Command::Update { submit, content, holder } => {
             let credential = read(&content)?;
             submit
-                .run(output, async |client, context| client.update_credential(context, credential).await)
+                .run(output, async |client, context| {
+                    client.update_credential_of(context, holder, credential).await
+                })
                 .await
         }
-        Command::Suspend(change) => change.run(output, Client::suspend_credential).await,
-        Command::Unsuspend(change) => change.run(output, Client::unsuspend_credential).await,
-        Command::Revoke(change) => change.run(output, Client::revoke_credential).await,
+        Command::Suspend(change) => change.run(output, Client::suspend_credential_of).await,
+        Command::Unsuspend(change) => change.run(output, Client::unsuspend_credential_of).await,
+        Command::Revoke(change) => change.run(output, Client::revoke_credential_of).await,
         Command::List(ask) => list(ask, output).await,
         Command::Verify(question) => verify(question, output).await,
     }
@@ -196,6 +206,7 @@ async fn verify(question: Question, output: &Output) -> Result<ExitCode, Failure
         holder_claims: claims.map(|(attribute, value)| question.require.claim(attribute, value)).collect(),
         options: Some(question.freshness.options()),
         receipt: question.receipt.is_wanted(),
+        holder: question.holder,
         context: None,
     };
     let answer = question.connect.client()?.verify_credential(request).await;

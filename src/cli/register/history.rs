@@ -1,4 +1,4 @@
-//! `dancu person history`: lists the changes to a record, with their time and author.
+//! `dancu person history` lists the changes to a record, with their time and author. `dancu person facts` lists its facts.
 
 use std::process::ExitCode;
 
@@ -41,4 +41,22 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let ends = marriage_ends(&client, if output.is_json() { &[] } else { &answer.versions }).await;
     let text = || versions_text(versions, before.first(), &ends);
     answer::about_person(output, (answer.meta.clone(), answer.standing()), &older, json, text)
+}
+
+/// Lists the person's facts.
+///
+/// # Errors
+/// See [`Failure`].
+pub async fn facts(ask: &Ask, output: &Output) -> Result<ExitCode, Failure> {
+    let (client, key, options) = ask.parts()?;
+    let answer = client.history(key, options, 1, 0).await?;
+    let all = answer.versions.first().map(|version| version.facts.as_slice()).unwrap_or_default();
+    let text = || if all.is_empty() { tr(m::FACTS_NONE).to_owned() } else { dancu_ui::facts::text(all) };
+    answer::about_person(
+        output,
+        (answer.meta.clone(), answer.standing()),
+        "",
+        || json!({ "facts": all }),
+        text,
+    )
 }

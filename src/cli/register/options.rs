@@ -26,6 +26,7 @@ impl Require {
             value: Some(value),
             required_strength: self.require.map_or(0, Into::into),
             weakest_permitted: self.require.is_none(),
+            on: None,
         }
     }
 }

@@ -60,6 +60,8 @@ pub enum Command {
     },
     #[command(about = tr(m::HELP_PERSON_HISTORY))]
     History(history::Args),
+    #[command(about = tr(m::HELP_PERSON_FACTS))]
+    Facts(Ask),
 }
 
 /// Runs the subcommand.
@@ -93,6 +95,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             submit.run(output, async |client, context| client.merge(context, survivor, duplicate).await).await
         }
         Command::History(args) => history::run(args, output).await,
+        Command::Facts(ask) => history::facts(&ask, output).await,
     }
 }
 

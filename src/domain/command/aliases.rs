@@ -6,7 +6,7 @@
 //!   can later be cancelled and reactivated. A new record may also list the person's former ids, which are indexed as cancelled
 //!   from the start.
 //! * A **CMND number** (the number of the former identity card) can have any number of holders.
-//! * A **credential** (a card, license or certificate) has one holder at a time.
+//! * A **credential** (a card, license or certificate) has one holder at a time, except as in `certificate.rs`.
 //! * A **household number** has up to 1,000 holders, who are the members of the household.
 //! * A **name with a birth date** can have any number of holders. This index finds people who have no identifying number.
 //!
@@ -19,11 +19,11 @@ use std::fmt;
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
-use dancu_proto::registry::{ErrorReason, Person, PersonField, Rejection};
+use dancu_proto::registry::{ErrorReason, Person, PersonField, Rejection, WriteKind};
 use dancu_proto::store::PersonalIdRow;
 
 use super::drafts::{Draft, Drafts};
-use super::{Effect, Step, View};
+use super::{Effect, Step, View, certificate};
 use crate::command::Stop;
 use crate::text;
 
@@ -206,6 +206,18 @@ fn personal_id<V: View>(
 
 /// Rejects a credential that another person holds.
 fn credential<V: View>(people: &Drafts<'_, V>, uid: u64, alias: &Alias, path: &str) -> Step<V> {
+    if let Alias::Credential { kind, number } = alias
+        && let Some(held) =
+            people.get(uid).credential(*kind, number).filter(|_| certificate::is_shared(people, *kind))
+    {
+        // A merge and its annulment only pass a certificate on.
+        let is_new = !matches!(people.kind, WriteKind::Merge | WriteKind::AnnulMerge);
+        if is_new && certificate::is_taken(people, uid, held)? {
+            let field = format!("{path}.credentials");
+            return Stop::rejected(ErrorReason::IdentifierTaken, &field, api::CREDENTIAL_CERTIFICATE_TAKEN);
+        }
+        return Ok(());
+    }
     let holders = people.view.holders(alias, 2).map_err(Stop::View)?;
     // A merge, its annulment and the sale of a vehicle take the credential from its holder in the same write.
     let gives_up =

@@ -1,17 +1,19 @@
-//! Records a birth: adds the child and links it to its registered parents. `inheritance.rs` fills in what follows from their records.
+//! Records a birth, which adds the child and links it to its registered parents, and the later recognition of a parent.
+//! `inheritance.rs` fills in what follows from the parents' records.
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    Address, Birth, Doubt, ErrorReason, PartialDate, Person, PersonKey, Rejection, RelationKind, UnitEdition,
+    Address, Birth, Doubt, ErrorReason, Fact, FactKind, PartialDate, Person, PersonKey, Recognition,
+    Rejection, RelationKind, UnitEdition,
 };
 
 use super::drafts::Drafts;
-use super::links::{link, linked, relation};
+use super::links::{link, linked, relation, remove};
 use super::{Step, Stop, View, checks, inheritance, numbers, protected_fields, spouse};
 use crate::consistency::exists_today;
-use crate::level::{CHANGES, STANDING};
-use crate::{date, units};
+use crate::level::{CHANGES, FACTS, STANDING};
+use crate::{date, facts, units};
 
 /// Records a birth.
 pub(super) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<V> {
@@ -41,6 +43,58 @@ pub(super) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<
         let child = people.edit(uid);
         if child.birth_registration_place.is_none() {
             child.birth_registration_place = registration_place(&child.personal_id);
+        }
+    }
+    if people.stamp.counters.level >= FACTS {
+        for holder in people.drafts().keys().copied().collect::<Vec<_>>() {
+            let is_by_birth = |it: &&mut Fact| match it.kind() {
+                FactKind::Parentage => holder == uid || it.other_uid == uid,
+                kind => holder == uid && kind == FactKind::Nationality,
+            };
+            people.change_facts(holder, |all, _| {
+                all.iter_mut().filter(is_by_birth).for_each(|it| it.since = Some(born));
+            });
+        }
+    }
+    Ok(())
+}
+
+/// Records the recognition of a mother or a father. Recording it again changes nothing.
+pub(super) fn recognize<V: View>(people: &mut Drafts<'_, V>, recognition: &Recognition) -> Step<V> {
+    people.not_in_future(recognition.on.as_ref(), "recognition.on")?;
+    let child = people.name(recognition.child.as_ref(), "recognition.child", "recognition.child")?;
+    let born = people.get(child).birth_date.unwrap_or_default();
+    if recognition.on.is_some_and(|on| date::surely_before(&on, &born)) {
+        return Stop::rejected(ErrorReason::EventConflict, "recognition.on", api::DATE_BEFORE_BIRTH);
+    }
+    let parents = [
+        (RelationKind::Mother, recognition.mother.as_ref(), "recognition.mother"),
+        (RelationKind::Father, recognition.father.as_ref(), "recognition.father"),
+    ];
+    for (kind, key, field) in parents {
+        let Some(key) = key else { continue };
+        let parent = people.name(Some(key), field, field)?;
+        match relation(people.get(child), kind).cloned() {
+            Some(held) if held.person_uid == parent => continue,
+            Some(held) if held.person_uid != 0 => {
+                return Stop::rejected(ErrorReason::EventConflict, field, api::RECOGNITION_HAS_PARENT);
+            }
+            Some(stated) if !spouse::names(&stated, people.get(parent)) => {
+                let is_mother = kind == RelationKind::Mother;
+                people
+                    .doubts
+                    .push((if is_mother { Doubt::MotherReplaced } else { Doubt::FatherReplaced }, field));
+            }
+            _ => {}
+        }
+        remove(people.edit(child), kind);
+        become_parent(people, child, kind, key, field)?;
+        check_parent_was_alive(kind, people.get(parent), &born, field)?;
+        for (uid, other) in [(child, parent), (parent, child)] {
+            people.change_facts(uid, |all, source| {
+                let is_new = |it: &&mut Fact| it.other_uid == other && facts::revision(it) == source.revision;
+                all.iter_mut().filter(is_new).for_each(|it| it.since = recognition.on);
+            });
         }
     }
     Ok(())

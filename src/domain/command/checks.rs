@@ -9,7 +9,7 @@
 //! * Recording a death event ends the person's marriage and locks their electronic identity account. Other writes do not have
 //!   these effects, so they may mark a person as DECEASED only if the person has no spouse and no unlocked account. Likewise, a
 //!   person who is added as already dead must not have an unlocked account. Only an annulment reverses these effects, so no other
-//!   write may undo a death that the history still has.
+//!   write may undo a recorded death.
 //! * Births and deaths must not be in the future, and documents must be issued between the birth date and today.
 //!   A permanent move must take effect in that period too.
 //! * A nationality that is added must not be one of the codes that ISO 3166-1 leaves to its users. Removing all nationalities
@@ -20,21 +20,24 @@
 //! `aliases.rs` ensures that each personal id and each document belongs to only one person.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use dancu_messages::{Text, api};
 use dancu_proto::error::{reject, text_of};
 use dancu_proto::registry::{
-    Credential, CredentialType, EidState, ErrorReason, Gender, HouseholdRole, PartialDate, Person,
+    Credential, CredentialType, EidState, ErrorReason, FactKind, Gender, HouseholdRole, PartialDate, Person,
     PhysicalStatusKind, Rejection, RelationKind,
 };
+use dancu_proto::store::PersonRow;
 
 use super::drafts::{Draft, Drafts};
+use super::legacy::annul_death::has_death_in_history;
 use super::links::{has_link, is_link, linked};
-use super::{Step, Stop, View, annul, plates};
+use super::{Step, Stop, View, plates};
 use crate::credential::{has_ended, is_for_citizens, is_ruled_out, issued_after, may_be_citizen};
-use crate::date;
 use crate::fields::RESIDENCE_SINCE;
 use crate::level::{CHANGES, STANDING};
+use crate::{date, facts};
 
 /// The maximum size of a household in a cluster version. It is large because the tenants of a boarding house share one
 /// residence file.
@@ -149,7 +152,15 @@ fn death(draft: &Draft) -> Result<(), Rejection> {
 /// Rejects a write that undoes a death although the death can be annulled.
 fn revival<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V> {
     let revives = draft.before().is_some_and(Person::is_dead) && !draft.after.is_dead();
-    if revives && people.annuls.is_none() && annul::has_death_in_history(people.view, draft.after.uid)? {
+    let has_consequences = |row: &Arc<PersonRow>| {
+        facts::valid(&row.facts, FactKind::Death).any(|(_, death)| facts::revision(death) > 0)
+            || linked(&draft.after, RelationKind::SpouseUntilDeath).is_some()
+    };
+    if revives
+        && people.annuls.is_none()
+        && (draft.row.as_ref().is_some_and(has_consequences)
+            || has_death_in_history(people.view, draft.after.uid)?)
+    {
         let detail = api::RECORD_REVIVAL_NEEDS_ANNULMENT;
         return Stop::rejected(ErrorReason::EventConflict, &at(draft, "physical_status"), detail);
     }

@@ -1,54 +1,122 @@
-//! Checks that a person's permanent moves and death are in a possible order, whichever kind of write sets their dates.
+//! Checks that a person's permanent residences and death are in a possible order, whichever kind of write sets their dates.
 //!
 //! A contradiction raises the plausibility warning `EVENT_DATE` instead of a rejection, because the stored date may be the wrong
 //! one: a move without a date counts from the day on which it was recorded.
 
-use dancu_proto::registry::{Operation, PartialDate, Person, PersonField};
+use dancu_proto::registry::{
+    Doubt, EndCause, Fact, FactEnd, FactKind, FactSource, PartialDate, PersonField, WriteKind,
+};
 
-use super::annul::latest_version;
+use super::death::has_married_after;
 use super::drafts::{Draft, Drafts};
-use super::{Step, View};
-use crate::consistency::is_same_home;
-use crate::date::surely_before;
+use super::{Step, View, legacy};
+use crate::date::{surely_before, years_after};
+use crate::facts;
+use crate::level::FACTS;
 
-/// Whether a write dates a death before the last move, or the last move before the previous one. New records are not checked.
+/// Whether a write dates a death before a marriage or the last move, or the last move before the previous one. New records are not
+/// checked.
 pub(super) fn is_broken<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, bool> {
+    if people.stamp.counters.level < FACTS {
+        return legacy::chronology::is_broken(people, draft);
+    }
     let after = &draft.after;
-    let (Some(before), Some(moved)) = (draft.before(), after.permanent_residence_since) else {
+    let Some(before) = draft.before() else { return Ok(false) };
+    let is_redated = before.permanent_residence_since != after.permanent_residence_since;
+    if !is_redated && before.physical_status == after.physical_status {
         return Ok(false);
-    };
-    let is_redated = before.permanent_residence_since != Some(moved);
-    if (is_redated || before.physical_status != after.physical_status)
-        && after.is_dead()
-        && after
-            .physical_status
-            .and_then(|status| status.since)
-            .is_some_and(|died| surely_before(&died, &moved))
-        && people.may_warn(&[PersonField::PermanentResidence, PersonField::PhysicalStatus])
+    }
+    let all = people.facts(after.uid);
+    // The event checks that itself.
+    if people.kind != WriteKind::Death
+        && before.physical_status != after.physical_status
+        && let Some(died) = facts::last(&all, FactKind::Death).and_then(|death| all[death].since)
+        && has_married_after(&all, &died)
+        && people.may_warn(&[PersonField::MaritalStatus, PersonField::PhysicalStatus])
     {
         return Ok(true);
     }
-    if !is_redated || !people.may_warn(&[PersonField::PermanentResidence]) {
-        return Ok(false);
-    }
-    Ok(previous_move(people, before, after)?.is_some_and(|previous| surely_before(&moved, &previous)))
+    let mut homes = facts::valid(&all, FactKind::PermanentResidence).map(|(_, home)| home).rev();
+    let (Some(present), previous) = (homes.next(), homes.next()) else { return Ok(false) };
+    let precedes =
+        |one: &Fact, other: &Fact| one.since.is_some_and(|since| facts::begins_after(other, &since));
+    let has_died_before =
+        facts::last(&all, FactKind::Death).is_some_and(|death| precedes(&all[death], present));
+    Ok((has_died_before && people.may_warn(&[PersonField::PermanentResidence, PersonField::PhysicalStatus]))
+        || (is_redated
+            && previous.is_some_and(|previous| precedes(present, previous))
+            && people.may_warn(&[PersonField::PermanentResidence])))
 }
 
-/// The date of the last move to a home other than that of `after`, as far as the writer may know it.
-fn previous_move<V: View>(
-    people: &Drafts<'_, V>,
-    before: &Person,
-    after: &Person,
-) -> Step<V, Option<PartialDate>> {
-    let lives_elsewhere = |version: &Person| {
-        let homes = version.permanent_residence.as_ref().zip(after.permanent_residence.as_ref());
-        homes.is_some_and(|(then, now)| !is_same_home(then, now))
+/// The warning for an event that may come from an outdated list: it has been annulled or corrected, or the record has a newer value.
+pub(super) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Option<Doubt> {
+    use WriteKind::{Death, Deregistration, Divorce, Marriage, Move, NationalityChange, Recognition};
+    let is_dated = matches!(
+        people.kind,
+        Death | Deregistration | Divorce | Marriage | Move | NationalityChange | Recognition
+    );
+    if people.stamp.counters.level < FACTS || !is_dated {
+        return None;
+    }
+    let (all, source) = (people.facts(draft.after.uid), people.fact_source());
+    let is_new = |it: &Option<FactSource>| it.as_ref() == Some(&source);
+    let has_document = |it: &Option<FactSource>| {
+        it.as_ref().is_some_and(|it| {
+            !it.document.is_empty() && it.document.to_lowercase() == source.document.to_lowercase()
+        })
     };
-    if lives_elsewhere(before) {
-        return Ok(before.permanent_residence_since);
+    let is_outdated = |held: &Fact, on: Option<PartialDate>| {
+        on.is_some_and(|on| surely_before(&years_after(&on, 1), &facts::known_from(held)))
+    };
+    for fact in &all {
+        let divorce = fact.ends.iter().find(|end| end.cause() == EndCause::Divorce && is_new(&end.recorded));
+        let is_same_divorce = |old: &FactEnd| {
+            old.annulled.is_some()
+                && has_document(&old.recorded)
+                && divorce.is_some_and(|new| new.on == old.on)
+        };
+        let is_same_fact = |old: &Fact| {
+            old.annulled.is_some()
+                && has_document(&old.recorded)
+                && (old.kind, old.since, old.other_uid) == (fact.kind, fact.since, fact.other_uid)
+        };
+        if fact.ends.iter().any(is_same_divorce) || (is_new(&fact.recorded) && all.iter().any(is_same_fact)) {
+            return Some(Doubt::AnnulledBefore);
+        }
+        let was_corrected = |old: &Fact| {
+            (old.kind, old.number) == (fact.kind, fact.number)
+                && old.since != fact.since
+                && old.corrected.is_some()
+                && !has_document(&old.corrected)
+        };
+        // The original event would undo its correction.
+        if is_new(&fact.corrected)
+            && has_document(&fact.recorded)
+            && draft.row.iter().flat_map(|row| &row.facts).any(was_corrected)
+        {
+            return Some(Doubt::EventDate);
+        }
+        let is_stated = facts::revision(fact) == 0 && fact.since.is_none();
+        if is_stated
+            && divorce.is_some_and(|end| is_outdated(fact, end.on))
+            && people.may_warn(&[PersonField::MaritalStatus])
+        {
+            return Some(Doubt::OlderThanRecord);
+        }
     }
-    if people.stamp.origin.licence.may(Operation::History, "").is_err() {
-        return Ok(None);
-    }
-    Ok(latest_version(people.view, after.uid, lives_elsewhere)?.and_then(|it| it.permanent_residence_since))
+    let replaces_newer = |(kind, field)| {
+        let mut newest = facts::valid(&all, kind).map(|(_, fact)| fact).rev();
+        let (Some(new), Some(held)) = (newest.next(), newest.next()) else { return false };
+        let has_value = held.address.is_some() || !held.nationalities.is_empty();
+        is_new(&new.recorded)
+            && has_value
+            && held.since.is_none()
+            && is_outdated(held, new.since)
+            && people.may_warn(&[field])
+    };
+    let kinds = [
+        (FactKind::PermanentResidence, PersonField::PermanentResidence),
+        (FactKind::Nationality, PersonField::Nationalities),
+    ];
+    kinds.into_iter().any(replaces_newer).then_some(Doubt::OlderThanRecord)
 }

@@ -66,6 +66,9 @@ fn death_is_undone_by_a_correction_only_if_it_cannot_be_annulled() {
         assert_eq!(refused(&run(&mut r, write.clone())), (EventConflict, "person.physical_status"));
         applied(&run(&mut before_version_4(&r), write));
     }
+    let mut r = couple();
+    r.counters.level = STANDING;
+    applied(&run(&mut r, dies(1, "2026-06-05")));
     r.history.clear();
     applied(&run(&mut r, revives()));
     let outcome = run(&mut r, lives(1));
@@ -299,13 +302,14 @@ fn moves_and_a_death_keep_their_order() {
     let (address, since) = ("permanent_residence", "permanent_residence_since");
     for (wrong, right) in [
         (dies(1, "2026-03-09"), dies(1, "2026-03-10")),
-        (moves_to("Số 2", Some("2026-01-09")), moves_to("Số 2", Some("2026-01-10"))),
         (redates(since, "Số 2", "2025"), redates(since, "Số 2", "2026")),
         (redates(address, "Số 3", "2026-03-09"), redates(address, "Số 3", "2026-03-11")),
     ] {
         assert_eq!((warnings(&r, wrong.clone()), warnings(&r, right)), (vec![EventDate], vec![]));
         assert_eq!(doubts(&mut r.clone(), confirming(&[EventDate]), wrong), NONE);
     }
+    assert_eq!(warnings(&r, moves_to("Số 2", Some("2026-01-09"))), [Doubt::EarlierFact]);
+    assert_eq!(warnings(&r, moves_to("Số 2", Some("2026-01-10"))), NONE);
     applied(&run(&mut r, dies(1, "2026-04-01")));
     for write in
         [sets_status(PhysicalStatusKind::Deceased, Some("2026-02")), redates(since, "Số 2", "2026-05")]
@@ -394,9 +398,9 @@ fn divorces(one: u64, other: u64, on: &str) -> Kind {
 fn divorce_before_the_age_of_marriage_needs_confirmation() {
     let r = imported_couple(true);
     for write in [divorces(1, 2, "1975"), divorces(2, 0, "1960"), divorces(2, 1, "1990-01-01")] {
-        assert_eq!(warnings(&r, write), [EventDate]);
+        assert_eq!(warnings(&r, write), [EventDate, Doubt::OlderThanRecord]);
     }
-    assert_eq!(warnings(&r, divorces(2, 1, "1990-01-02")), NONE);
+    assert_eq!(warnings(&r, divorces(2, 1, "1990-01-02")), [Doubt::OlderThanRecord]);
 }
 
 #[test]
@@ -417,5 +421,7 @@ fn annulled_marriage_of_an_imported_couple_restores_their_records() {
     let mut r = imported_couple(true);
     applied(&run(&mut r, marries(1, 2, "1995-06-05")));
     applied(&run(&mut r, divorces(1, 2, "2000")));
-    assert_eq!(refused(&run(&mut r, annul(1, 2))).0, EventConflict, "the imported marriage stays ended");
+    let divorced = records(&r);
+    applied(&run(&mut r, annul(1, 2)));
+    assert_eq!(records(&r), divorced, "the imported marriage stays ended");
 }

@@ -24,16 +24,16 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::{
     ChangeCredential, Credential, CredentialStatus, CredentialStatusChange, CredentialType, Doubt,
-    ErrorReason, PartialDate, Person,
+    ErrorReason, PartialDate, Person, PersonKey, Rejection,
 };
 
 use super::drafts::{Drafts, in_use};
-use super::{Alias, Step, Stop, View, plates};
+use super::{Alias, Step, Stop, View, certificate, plates};
 use crate::credential::{
     carries_personal_id, has_ended, is_for_citizens, is_later, is_released, is_ruled_out,
 };
 use crate::date;
-use crate::level::STANDING;
+use crate::level::{FACTS, STANDING};
 use crate::validate::CREDENTIALS;
 
 const NUMBER: &str = "issue.number";
@@ -41,8 +41,8 @@ const NUMBER: &str = "issue.number";
 pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &ChangeCredential) -> Step<V> {
     match &change.change {
         Some(Change::Issue(credential)) => issue(people, change, credential),
-        Some(Change::Update(credential)) => update(people, credential),
-        Some(Change::Status(status)) => set_status(people, status),
+        Some(Change::Update(credential)) => update(people, credential, change.key.as_ref()),
+        Some(Change::Status(status)) => set_status(people, status, change.key.as_ref()),
         None => Stop::rejected(ErrorReason::FieldInvalid, "change", api::CREDENTIAL_CHANGE_REQUIRED),
     }
 }
@@ -61,7 +61,14 @@ fn issue<V: View>(people: &mut Drafts<'_, V>, change: &ChangeCredential, credent
             NUMBER,
         )?;
     }
-    let replaced = match holder(people, credential.r#type, &credential.number)? {
+    let former = if !certificate::is_shared(people, credential.r#type) {
+        holder(people, credential.r#type, &credential.number)?
+    } else if certificate::is_taken(people, uid, credential)? {
+        return Stop::rejected(ErrorReason::IdentifierTaken, NUMBER, api::CREDENTIAL_CERTIFICATE_TAKEN);
+    } else {
+        people.get(uid).credential(credential.r#type, &credential.number).map(|_| uid)
+    };
+    let replaced = match former {
         Some(former) => take_over(people, former, uid, credential)?,
         None => None,
     };
@@ -159,9 +166,24 @@ fn today<V: View>(people: &Drafts<'_, V>) -> PartialDate {
     }
 }
 
-fn update<V: View>(people: &mut Drafts<'_, V>, update: &Credential) -> Step<V> {
+fn update<V: View>(people: &mut Drafts<'_, V>, update: &Credential, holder: Option<&PersonKey>) -> Step<V> {
+    for uid in draft_holders(people, (update.r#type, &update.number), holder, "update")? {
+        in_use(people.get(people.first), "update")?;
+        update_held(people, uid, update)?;
+        if certificate::is_shared(people, update.r#type) && certificate::is_taken(people, uid, update)? {
+            return Stop::rejected(
+                ErrorReason::IdentifierTaken,
+                "update.number",
+                api::CREDENTIAL_CERTIFICATE_TAKEN,
+            );
+        }
+    }
+    Ok(())
+}
+
+fn update_held<V: View>(people: &mut Drafts<'_, V>, uid: u64, update: &Credential) -> Step<V> {
     let level = people.stamp.counters.level;
-    let credential = held(people, update.r#type, &update.number, "update")?;
+    let credential = held(people.edit(uid), (update.r#type, &update.number), "update")?;
     let is_revoked = credential.status() == CredentialStatus::Revoked;
     if level >= STANDING && is_revoked && credential.issued_on != update.issued_on {
         let detail = api::CREDENTIAL_REVOKED_ISSUE_DATE;
@@ -178,10 +200,29 @@ fn update<V: View>(people: &mut Drafts<'_, V>, update: &Credential) -> Step<V> {
     Ok(())
 }
 
-fn set_status<V: View>(people: &mut Drafts<'_, V>, change: &CredentialStatusChange) -> Step<V> {
+fn set_status<V: View>(
+    people: &mut Drafts<'_, V>,
+    change: &CredentialStatusChange,
+    holder: Option<&PersonKey>,
+) -> Step<V> {
+    const FIELD: &str = "status.credential";
     people.not_in_future(change.since.as_ref(), "status.since")?;
     let (key, level) = (change.credential.clone().unwrap_or_default(), people.stamp.counters.level);
-    let credential = held(people, key.r#type, &key.number, "status.credential")?;
+    for uid in draft_holders(people, (key.r#type, &key.number), holder, FIELD)? {
+        // The documents of a deactivated person can be withdrawn, but not put back into force.
+        if level < FACTS || change.status() == CredentialStatus::Valid {
+            in_use(people.get(people.first), FIELD)?;
+        }
+        change_status::<V>(held(people.edit(uid), (key.r#type, &key.number), FIELD)?, change, level)?;
+    }
+    Ok(())
+}
+
+fn change_status<V: View>(
+    credential: &mut Credential,
+    change: &CredentialStatusChange,
+    level: u32,
+) -> Step<V> {
     use CredentialStatus::{Revoked, Suspended, Unspecified, Valid};
     let is_backdated =
         change.since.zip(credential.status_since).is_some_and(|(is, was)| date::surely_before(&is, &was));
@@ -205,21 +246,38 @@ fn set_status<V: View>(people: &mut Drafts<'_, V>, change: &CredentialStatusChan
     Ok(())
 }
 
-/// Drafts the holder of a credential and returns the credential for editing.
-fn held<'p, V: View>(
-    people: &'p mut Drafts<'_, V>,
-    kind: i32,
-    number: &str,
+/// Drafts the holder of a credential, or both spouses who hold a marriage certificate, and returns their uids.
+fn draft_holders<V: View>(
+    people: &mut Drafts<'_, V>,
+    (kind, number): (i32, &str),
+    named: Option<&PersonKey>,
     field: &str,
-) -> Step<V, &'p mut Credential> {
-    let missing = || reject(ErrorReason::CredentialNotFound, field, api::CREDENTIAL_NOT_FOUND);
-    let uid = holder(people, kind, number)?.ok_or_else(missing)?;
+) -> Step<V, Vec<u64>> {
+    let uids = match certificate::is_shared(people, kind) {
+        true => certificate::holders_of(people, (kind, number), named, field)?,
+        false => Vec::from_iter(holder(people, kind, number)?),
+    };
     // For a holder outside the writer's provinces the error is the same as for an unknown number, so that the writer
     // does not learn that the number exists.
-    let person = people.take_within_reach(uid, field, "person")?.ok_or_else(missing)?;
-    in_use(person, field)?;
-    let found = person.credentials.iter_mut().find(|it| it.is(kind, number));
-    Ok(found.ok_or_else(missing)?)
+    let first = *uids.first().ok_or_else(|| not_found(field))?;
+    people.take_within_reach(first, field, "person")?.ok_or_else(|| not_found(field))?;
+    for uid in &uids[1..] {
+        people.take(*uid, field, "person")?;
+    }
+    Ok(uids)
+}
+
+/// A person's credential, for editing.
+fn held<'p>(
+    person: &'p mut Person,
+    (kind, number): (i32, &str),
+    field: &str,
+) -> Result<&'p mut Credential, Rejection> {
+    person.credentials.iter_mut().find(|it| it.is(kind, number)).ok_or_else(|| not_found(field))
+}
+
+fn not_found(field: &str) -> Rejection {
+    reject(ErrorReason::CredentialNotFound, field, api::CREDENTIAL_NOT_FOUND)
 }
 
 fn holder<V: View>(people: &Drafts<'_, V>, kind: i32, number: &str) -> Step<V, Option<u64>> {

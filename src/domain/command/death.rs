@@ -2,65 +2,88 @@
 
 use dancu_messages::api;
 use dancu_proto::registry::{
-    Death, Doubt, EidState, ErrorReason, HouseholdRole, PartialDate, PersonField, PhysicalStatus,
-    PhysicalStatusKind, RelationKind,
+    Death, Doubt, EidState, EndCause, ErrorReason, Fact, FactKind, HouseholdRole, PartialDate, Person,
+    PersonField, RelationKind,
 };
 
 use super::drafts::Drafts;
 use super::links::{has_link, is_link, relation};
-use super::{Step, Stop, View, household, marriage};
+use super::{Step, Stop, View, couple, household, spouse};
 use crate::date::{surely_before, years_after};
-use crate::level::CHANGES;
+use crate::facts;
 
 /// The lock reason for the account of a dead person. It is stored and compared, so it must not come from the catalog, which may be
 /// reworded. Readers translate it with `Message::recognize`.
 pub(super) const LOCKED_BECAUSE: &str = "deceased";
 
+const PERSON: &str = "death.person";
+
 /// Records the event. A death ends the person's marriage and household membership, and locks the account.
 pub(super) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<V> {
-    let uid = people.name(death.person.as_ref(), "death.person", "death.person")?;
+    let uid = people.find(death.person.as_ref(), PERSON, PERSON)?;
     people.not_in_future(death.on.as_ref(), "death.on")?;
-    let kind = if death.missing { PhysicalStatusKind::Missing } else { PhysicalStatusKind::Deceased };
-    let status = PhysicalStatus { kind: kind.into(), since: death.on };
-    let level = people.stamp.counters.level;
-    let person = people.edit(uid);
-    if person.physical_status == Some(status) {
+    let (on, all) = (death.on.unwrap_or_default(), people.facts(uid));
+    let kind = if death.missing { FactKind::Missing } else { FactKind::Death };
+    let held = facts::last(&all, kind).filter(|held| all[*held].ends.is_empty());
+    if held.is_some_and(|held| all[held].since == death.on) {
         return Ok(());
     }
-    if person.is_dead() {
-        let detail = match level {
-            0..CHANGES => api::DEATH_ALREADY_RECORDED_V0,
-            _ => api::DEATH_ALREADY_RECORDED,
-        };
-        return Stop::rejected(ErrorReason::EventConflict, "death.person", detail);
+    if people.get(uid).is_dead() && !(death.missing && precedes_death(people.get(uid), &on)) {
+        return Stop::rejected(ErrorReason::EventConflict, PERSON, api::DEATH_ALREADY_RECORDED);
     }
-    if let (Some(on), Some(born)) = (&death.on, &person.birth_date)
-        && surely_before(on, born)
-    {
+    if people.get(uid).birth_date.is_some_and(|born| surely_before(&on, &born)) {
         return Stop::rejected(ErrorReason::EventConflict, "death.on", api::DATE_BEFORE_BIRTH);
     }
-    person.physical_status = Some(status);
     if death.missing {
+        people.change_facts(uid, |all, source| match held {
+            Some(held) => facts::correct(&mut all[held], source, |it| it.since = death.on),
+            None => drop(facts::record(all, facts::new(kind, death.on), source)),
+        });
         return Ok(());
     }
-    if level >= CHANGES && has_activity_after(people, uid, &death.on.unwrap_or_default())? {
+    if has_married_after(&all, &on) || has_activity_after(people, uid, &on)? {
         people.doubts.push((Doubt::EventDate, "death.on"));
     }
+    warn_if_head_leaves(people, uid, PERSON)?;
+    // The household may be needed to find the spouse, so this comes first.
+    if let Some(spouse) = spouse::registered(people, people.get(uid))? {
+        couple::pair(people, uid, spouse, PERSON)?;
+    }
+    people.change_facts(uid, |all, source| facts::record(all, facts::new(kind, death.on), source));
+    if let Some(account) = people.edit(uid).eid_account.as_mut().filter(|it| it.state() != EidState::Locked) {
+        account.set_state(EidState::Locked);
+        LOCKED_BECAUSE.clone_into(&mut account.lock_reason);
+    }
+    couple::settle(people, uid, PERSON)
+}
+
+/// Whether a person married or divorced after a day.
+pub(super) fn has_married_after(all: &[Fact], on: &PartialDate) -> bool {
+    facts::valid(all, FactKind::Marriage).any(|(_, marriage)| {
+        let divorced = facts::end_of(all, marriage).filter(|end| end.cause == EndCause::Divorce);
+        facts::begins_after(marriage, on)
+            || divorced.and_then(|end| end.on).is_some_and(|day| surely_before(on, &day))
+    })
+}
+
+/// Whether something that happened on a day may have happened before the person's death, or the person is not dead.
+pub(super) fn precedes_death(person: &Person, day: &PartialDate) -> bool {
+    let died = person.physical_status.and_then(|status| status.since);
+    !person.is_dead() || died.is_some_and(|died| !surely_before(&died, day))
+}
+
+/// Warns if a drafted person leaves a household whose head they are, and in which others stay.
+pub(super) fn warn_if_head_leaves<V: View>(
+    people: &mut Drafts<'_, V>,
+    uid: u64,
+    field: &'static str,
+) -> Step<V> {
     let person = people.get(uid);
     if person.household_role() == HouseholdRole::Head
         && people.may_warn(&[PersonField::HouseholdRole])
         && household::members(people, &person.residence_file_no)?.len() > 1
     {
-        people.doubts.push((Doubt::HeadLeaves, "death.person"));
-    }
-    // End the marriage before leaving the household, which may be needed to find the spouse.
-    marriage::end(people, uid, "death.person")?;
-    let person = people.edit(uid);
-    person.residence_file_no.clear();
-    person.set_household_role(HouseholdRole::Unspecified);
-    if let Some(account) = &mut person.eid_account {
-        account.set_state(EidState::Locked);
-        LOCKED_BECAUSE.clone_into(&mut account.lock_reason);
+        people.doubts.push((Doubt::HeadLeaves, field));
     }
     Ok(())
 }

@@ -23,7 +23,7 @@
 //! that it specifies.
 //!
 //! Which warnings are raised also depends on the cluster version. Version 1 enables the values of the `Doubt` enum up to and
-//! including `LATER_CHANGES`, version 2 those up to `FORMER_UNIT`, and version 4 the rest.
+//! including `LATER_CHANGES`, version 2 those up to `FORMER_UNIT`, version 4 those up to `NO_HEAD`, and version 5 the rest.
 //!
 //! Names are compared with the string matching rules in [`crate::matching`], so a change there also changes which writes raise a
 //! warning.
@@ -103,6 +103,7 @@ fn is_unusual(doubt: Doubt) -> bool {
         || matches!(doubt, Doubt::MarriedAlready | Doubt::EarlierMarriage | Doubt::MarriageRecorded)
         || matches!(doubt, Doubt::MotherReplaced | Doubt::FatherReplaced | Doubt::AdoptersNotMarried)
         || matches!(doubt, Doubt::LeavesHousehold | Doubt::NoHead)
+        || matches!(doubt, Doubt::EarlierFact | Doubt::OlderThanRecord)
         || matches!(doubt, Doubt::MaritalStatusDropped | Doubt::NationalityDropped)
         || matches!(
             doubt,
@@ -144,6 +145,7 @@ pub(super) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
         if chronology::is_broken(people, draft)? {
             raised.raise(Doubt::EventDate, &draft.path);
         }
+        chronology::stale_event(people, draft).into_iter().for_each(|doubt| raised.raise(doubt, &draft.path));
         if has_unlikely_parent(people, draft)? {
             raised.raise(Doubt::ParentAge, &draft.path);
         }

@@ -14,15 +14,15 @@ use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Annulment, Doubt, ErrorReason, PartialDate, Person, PersonField, PersonKey, PersonStatus, Provenance,
-    Rejection,
+    Annulment, Doubt, ErrorReason, Fact, FactSource, Grounds, PartialDate, Person, PersonField, PersonKey,
+    PersonStatus, Provenance, Rejection, WriteKind,
 };
 use dancu_proto::store::PersonRow;
 
 use super::context::WriteContext;
 use super::{Alias, Step, Stop, View, next};
 use crate::level::STANDING;
-use crate::{editions, validate};
+use crate::{editions, facts, validate};
 
 /// The records that a write examines or changes, by uid.
 pub(super) struct Drafts<'a, V: View> {
@@ -32,6 +32,10 @@ pub(super) struct Drafts<'a, V: View> {
     pub(super) stamp: &'a WriteContext<'a>,
     /// Added to the provenance of each changed record.
     pub(super) source: Option<&'a Provenance>,
+    /// The kind of the write, for the sources of facts.
+    pub(super) kind: WriteKind,
+    /// The grounds of the write, if it has any, for the sources of facts.
+    pub(super) grounds: Option<&'a Grounds>,
     /// Whether lookups may also find people outside the writer's provinces.
     pub(super) from_anywhere: bool,
     /// Whether the write is part of an import, which is not checked for probable duplicates.
@@ -62,6 +66,8 @@ pub(super) struct Draft {
     reworded: Option<Box<Person>>,
     /// The record after the write.
     pub(super) after: Person,
+    /// All facts after the write, once it has changed any. `finish.rs` translates later edits of `after`.
+    pub(super) facts: Option<Vec<Fact>>,
 }
 
 impl Draft {
@@ -93,6 +99,8 @@ impl<'a, V: View> Drafts<'a, V> {
             view,
             stamp,
             source: None,
+            kind: WriteKind::Create,
+            grounds: None,
             from_anywhere: false,
             is_import: false,
             sees_warnings: false,
@@ -113,7 +121,10 @@ impl<'a, V: View> Drafts<'a, V> {
         for protection in &mut person.protections {
             (protection.since_revision, protection.restored_into_revision) = (0, 0);
         }
-        self.insert(uid, Draft { path: path.to_owned(), row: None, reworded: None, after: person });
+        self.insert(
+            uid,
+            Draft { path: path.to_owned(), row: None, reworded: None, after: person, facts: None },
+        );
         uid
     }
 
@@ -205,7 +216,11 @@ impl<'a, V: View> Drafts<'a, V> {
             }
             Some(Key::Credential(key)) => {
                 let alias = Alias::Credential { kind: key.r#type, number: key.number.clone() };
-                view.holders(&alias, 1).map_err(Stop::View)?.first().copied()
+                let holders = view.holders(&alias, 2).map_err(Stop::View)?;
+                if holders.len() > 1 {
+                    return Stop::rejected(ErrorReason::AmbiguousKey, field, api::CREDENTIAL_SEVERAL_HOLDERS);
+                }
+                holders.first().copied()
             }
             Some(Key::Token(token)) => {
                 Some(view.policies().uid_of(token, self.stamp.origin.licence, field)?)
@@ -237,6 +252,55 @@ impl<'a, V: View> Drafts<'a, V> {
     /// A drafted record, for editing.
     pub(super) fn edit(&mut self, uid: u64) -> &mut Person {
         &mut self.drafts.get_mut(&uid).expect("an operation edits whom it drafted").after
+    }
+
+    /// The source of the facts that this write records or changes.
+    pub(super) fn fact_source(&self) -> FactSource {
+        FactSource {
+            revision: self.stamp.revision,
+            written_at_ms: self.stamp.counters.time_ms,
+            write: self.kind.into(),
+            agency_id: self.stamp.origin.context.agency_id.clone(),
+            document: self.source.map(|source| source.document.clone()).unwrap_or_default(),
+            grounds: self.grounds.cloned(),
+        }
+    }
+
+    /// The facts of a drafted person in their current state.
+    pub(super) fn facts(&self, uid: u64) -> Vec<Fact> {
+        let draft = &self.drafts[&uid];
+        let stored = || {
+            let (row, before) = draft.row.as_ref().zip(draft.before())?;
+            Some(facts::of(&row.facts, before, row.written_at_ms))
+        };
+        let mut all = draft.facts.clone().or_else(stored).unwrap_or_default();
+        facts::translate(&mut all, &draft.after, &self.fact_source());
+        all
+    }
+
+    /// The facts of anybody, drafted or not.
+    pub(super) fn facts_of(&self, uid: u64) -> Step<V, Vec<Fact>> {
+        if self.drafts.contains_key(&uid) {
+            return Ok(self.facts(uid));
+        }
+        Ok(self.view.person(uid).map_err(Stop::View)?.map(|row| facts::of_row(&row)).unwrap_or_default())
+    }
+
+    /// Changes the facts of a drafted person, and computes the record from them. Positions from [`Self::facts`] are valid.
+    pub(super) fn change_facts<T>(
+        &mut self,
+        uid: u64,
+        change: impl FnOnce(&mut Vec<Fact>, &FactSource) -> T,
+    ) -> T {
+        let before = self.facts(uid);
+        let mut all = before.clone();
+        let result = change(&mut all, &self.fact_source());
+        if all != before {
+            let draft = self.drafts.get_mut(&uid).expect("an operation edits whom it drafted");
+            facts::project(&all, &mut draft.after);
+            draft.facts = Some(all);
+        }
+        result
     }
 
     /// Gives a drafted person a new version, even if the record does not change.
@@ -278,7 +342,7 @@ impl<'a, V: View> Drafts<'a, V> {
         let after = reworded.as_deref().or(row.person.as_ref()).cloned().unwrap_or_default();
         let uid = after.uid;
         self.stamp.check_not_in_batch(uid, field)?;
-        self.insert(uid, Draft { path: path.to_owned(), row: Some(row), reworded, after });
+        self.insert(uid, Draft { path: path.to_owned(), row: Some(row), reworded, after, facts: None });
         Ok(uid)
     }
 

@@ -6,18 +6,18 @@
 //! 2. Reject the write if it would overwrite a change that the sender has not seen (`lost_update.rs`).
 //! 3. Check consistency with the rest of the registry (`checks.rs`).
 //! 4. Raise plausibility warnings if the write looks like a mistake (`doubt.rs`).
-//! 5. Produce the rows to write: the changed records, and their changed index entries (`aliases.rs`).
+//! 5. Produce the rows to write: the changed records with their facts, and their changed index entries (`aliases.rs`).
 
 use std::collections::BTreeSet;
 
-use dancu_proto::registry::{RequestContext, Written};
+use dancu_proto::registry::{Fact, FactSource, RequestContext, WriteKind, Written};
 use dancu_proto::store::PersonRow;
 
 use super::context::Applied;
 use super::drafts::{Draft, Drafts};
 use super::{Effect, Step, View, aliases, checks, doubt, lost_update};
-use crate::level::CHANGES;
-use crate::validate;
+use crate::level::{CHANGES, FACTS};
+use crate::{facts, validate};
 
 /// Checks the changed drafts and turns them into effects.
 pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
@@ -27,7 +27,9 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         people.drafts.values_mut().for_each(|draft| draft.keep_order_of_relations());
     }
     let force_version = &people.force_version;
-    people.drafts.retain(|uid, draft| force_version.contains(uid) || draft.before() != Some(&draft.after));
+    people.drafts.retain(|uid, draft| {
+        force_version.contains(uid) || draft.facts.is_some() || draft.before() != Some(&draft.after)
+    });
     for draft in people.drafts.values_mut() {
         if let Some(source) = people.source
             && !draft.after.provenance.contains(source)
@@ -56,7 +58,10 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
     let others = people.drafts.iter().filter(|(uid, draft)| **uid != people.first && is_near(draft));
     let others = others.map(|(uid, _)| *uid).collect();
     let created = people.drafts.values().any(|draft| draft.row.is_none());
-    for draft in people.drafts.into_values() {
+    let source = (people.stamp.counters.level >= FACTS && people.kind != WriteKind::Create)
+        .then(|| people.fact_source());
+    for mut draft in std::mem::take(&mut people.drafts).into_values() {
+        let facts = source.as_ref().map(|source| facts_to_store(&mut draft, source)).unwrap_or_default();
         let Draft { row: previous, mut after, .. } = *draft;
         after.record_revision = revision;
         // `seen_revision` and `interactive` describe the request, not the new version, so they are not stored.
@@ -68,6 +73,7 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
             written_by: Some(written_by),
             level: people.stamp.counters.level,
             annuls: people.annuls.clone(),
+            facts,
         };
         effects.push(Effect::PutPerson { row: row.into(), previous });
     }
@@ -81,4 +87,14 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         unusual,
     };
     Ok(Applied { written, created, effects, drafted })
+}
+
+fn facts_to_store(draft: &mut Draft, source: &FactSource) -> Vec<Fact> {
+    let edited = draft.facts.take();
+    if let Some(previous) = draft.row.as_deref().zip(draft.before()) {
+        return facts::to_store(previous, edited, &draft.after, source);
+    }
+    let mut all = edited.unwrap_or_default();
+    facts::translate(&mut all, &draft.after, source);
+    all
 }

@@ -1,294 +1,265 @@
-//! Marriages and divorces (law 52/2014/QH13).
+//! Records a marriage (law 52/2014/QH13). It is compared with the periods of the other marriages of both spouses, so it may arrive
+//! after a later marriage or a death.
 
 use std::cmp::Ordering;
 
-use dancu_messages::{Text, api};
+use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    Divorce, Doubt, ErrorReason, Gender, MaritalStatus, Marriage, PartialDate, Person, PersonField,
-    Rejection, RelatedPerson, RelationKind,
+    Doubt, EndCause, ErrorReason, Fact, FactKind, Gender, MaritalStatus, Marriage, PartialDate, Person,
+    PersonField, Rejection, RelatedPerson, RelationKind,
 };
 
-use super::annul::{ended_marriages, wedding};
+use super::annul::resolve_merges;
 use super::drafts::Drafts;
-use super::links::{date_marriage, is_link, link, linked, relation, remove};
-use super::{Step, Stop, View, checks, household, spouse};
+use super::links::is_link;
+use super::{Step, Stop, View, checks, couple, spouse};
 use crate::date::{self, surely_before};
 use crate::law::{MAN_MARRIES, WOMAN_MARRIES};
-use crate::level::{CHANGES, MARRIAGE_DAYS, STANDING};
-use crate::other_rules;
+use crate::level::CHANGES;
+use crate::{facts, other_rules};
+
+const ON: &str = "marriage.on";
+
+/// One of the people who marry, as seen from their own record.
+struct Side {
+    uid: u64,
+    /// The other one.
+    spouse: RelatedPerson,
+    field: &'static str,
+}
 
 /// Records a marriage. The second person need not be registered. Recording the same marriage with another date corrects the date.
 pub(super) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage) -> Step<V> {
-    people.not_in_future(marriage.on.as_ref(), "marriage.on")?;
-    let on = marriage.on.unwrap_or_default();
+    people.not_in_future(marriage.on.as_ref(), ON)?;
+    let (on, sides) = (marriage.on.unwrap_or_default(), sides(people, marriage)?);
+    let mut held = Vec::new();
+    for side in &sides {
+        held.push(recorded(people, side, &on)?);
+    }
+    if held.iter().all(Option::is_none) {
+        check_couple(people, &sides, &on)?;
+    }
+    for (side, held) in sides.iter().zip(held) {
+        match held {
+            Some(position) => redate(people, side, position, &on)?,
+            None => {
+                let (relative, other_uid) = (Some(side.spouse.clone()), side.spouse.person_uid);
+                insert(
+                    people,
+                    side,
+                    Fact { relative, other_uid, ..facts::new(FactKind::Marriage, Some(on)) },
+                    side.field,
+                )?;
+            }
+        }
+    }
+    for side in &sides {
+        couple::settle(people, side.uid, side.field)?;
+    }
+    let (all, revision) = (people.facts(sides[0].uid), people.stamp.revision);
+    let mut new = facts::valid(&all, FactKind::Marriage).filter(|(_, it)| facts::revision(it) == revision);
+    if new.any(|(_, it)| facts::end_of(&all, it).is_some_and(|end| end.cause == EndCause::Remarriage)) {
+        people.doubts.push((Doubt::UnendedMarriage, ON));
+    }
+    Ok(())
+}
+
+/// Drafts the registered people who marry.
+fn sides<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage) -> Step<V, Vec<Side>> {
+    let side = |uid, spouse: RelatedPerson, person_uid, field| Side {
+        uid,
+        spouse: RelatedPerson { kind: RelationKind::Spouse.into(), person_uid, since: None, ..spouse },
+        field,
+    };
     let one = people.name(marriage.one.as_ref(), "marriage.one", "marriage.one")?;
     if let Some(stated) = &marriage.unregistered {
-        return unregistered(people, one, stated, &on);
+        return Ok(vec![side(one, stated.clone(), 0, "marriage.one")]);
     }
     let other = people.name(marriage.other.as_ref(), "marriage.other", "marriage.other")?;
     if one == other {
         return Stop::rejected(ErrorReason::FieldInvalid, "marriage.other", api::PERSON_NAMED_TWICE);
     }
-    if linked(people.get(one), RelationKind::Spouse) == Some(other) {
-        return correct_marriage_date(people, &[one, other], &on);
-    }
-    may_marry(people, one, Some(other), &on, "marriage.one")?;
-    may_marry(people, other, Some(one), &on, "marriage.other")?;
-    let genders = [people.get(one).gender(), people.get(other).gender()];
-    if matches!(genders, [Gender::Male, Gender::Male] | [Gender::Female, Gender::Female]) {
-        let detail = api::MARRIAGE_SAME_GENDER;
-        return Stop::rejected(ErrorReason::EventConflict, "marriage.other", detail);
-    }
-    // If either spouse has died since, the marriage has already ended.
-    let is_over = [one, other].iter().any(|uid| people.get(*uid).is_dead());
-    if !is_over && has_ended(people, one, other, &on)? {
-        people.doubts.push((Doubt::EndedMarriage, "marriage.on"));
-    }
-    warn_of_other_marriages(people, one, Some(other), &on, "marriage.one")?;
-    warn_of_other_marriages(people, other, Some(one), &on, "marriage.other")?;
-    let since = Some(on).filter(|_| people.stamp.counters.level >= MARRIAGE_DAYS);
-    for (uid, spouse) in [(one, other), (other, one)] {
-        let person = people.edit(uid);
-        if is_over {
-            mark_marriage_ended(person);
-            continue;
-        }
-        remove(person, RelationKind::Spouse);
-        link(person, RelationKind::Spouse, spouse);
-        date_marriage(person, spouse, since);
-        person.set_marital_status(MaritalStatus::Married);
-    }
-    Ok(())
+    let link = RelatedPerson::default;
+    Ok(vec![side(one, link(), other, "marriage.one"), side(other, link(), one, "marriage.other")])
 }
 
-/// Corrects the date of an existing marriage, and adds a new document to its sources. A less precise form of the stored date
-/// changes nothing.
-fn correct_marriage_date<V: View>(people: &mut Drafts<'_, V>, spouses: &[u64], on: &PartialDate) -> Step<V> {
-    let level = people.stamp.counters.level;
-    for &uid in spouses {
-        let held = relation(people.get(uid), RelationKind::Spouse).and_then(|spouse| spouse.since);
-        let document = people.source.map(|source| &source.document).filter(|document| !document.is_empty());
-        let is_new_document = level >= STANDING
-            && document
-                .is_some_and(|new| people.get(uid).provenance.iter().all(|held| held.document != *new));
-        if is_new_document {
-            people.must_change(uid);
+/// The position of the marriage that the request repeats: one to the same spouse that had not ended by that date.
+fn recorded<V: View>(people: &Drafts<'_, V>, side: &Side, on: &PartialDate) -> Step<V, Option<usize>> {
+    let all = people.facts(side.uid);
+    for (position, held) in facts::valid(&all, FactKind::Marriage) {
+        let is_same_spouse = match &held.relative {
+            Some(link) if is_link(link) => {
+                resolve_merges(people.view, link.person_uid)? == side.spouse.person_uid
+            }
+            stated => stated.as_ref() == Some(&side.spouse),
+        };
+        let is_open =
+            facts::end_of(&all, held).is_none_or(|end| end.on.is_some_and(|end| surely_before(on, &end)));
+        if is_same_spouse && (is_open || held.since == Some(*on)) {
+            return Ok(Some(position));
         }
-        // Only a reader of whole records may see the sources.
-        let reports_document = is_new_document && people.stamp.origin.licence.may_read_whole().is_ok();
-        let is_redated = held.is_some_and(|held| date::compare(&held, on).0.is_ne());
-        if (is_redated || reports_document) && people.may_warn(&[]) {
-            people.doubts.push((Doubt::MarriageRecorded, "marriage.on"));
-        }
-        let is_known =
-            held.is_some_and(|held| date::compare(&held, on) == (Ordering::Equal, date::precision(on)));
-        if level < MARRIAGE_DAYS || is_known {
-            continue;
-        }
-        check_marriage_age(people.get(uid), on, "marriage.on", level)?;
-        let other = linked(people.get(uid), RelationKind::Spouse);
-        warn_of_other_marriages(people, uid, other, on, "marriage.on")?;
-        let relations = people.edit(uid).relations.iter_mut();
-        relations.filter(|it| it.kind() == RelationKind::Spouse).for_each(|it| it.since = Some(*on));
     }
-    Ok(())
+    Ok(None)
 }
 
-/// Whether the two people had a marriage that ended after `on`. If so, the request most likely resends that marriage.
-fn has_ended<V: View>(people: &Drafts<'_, V>, one: u64, other: u64, on: &PartialDate) -> Step<V, bool> {
-    let parted = |uid: &u64| people.get(*uid).marital_status() == MaritalStatus::DivorcedOrWidowed;
-    if people.stamp.counters.level < CHANGES || ![one, other].iter().all(parted) {
-        return Ok(false);
+/// Checks the people of a marriage that neither record has.
+fn check_couple<V: View>(people: &mut Drafts<'_, V>, sides: &[Side], on: &PartialDate) -> Step<V> {
+    for side in sides {
+        let person = people.get(side.uid);
+        if !person
+            .physical_status
+            .and_then(|status| status.since)
+            .is_some_and(|gone| surely_before(on, &gone))
+        {
+            checks::alive(person, side.field)?;
+        }
     }
-    let wedding = wedding(people.view, one, other)?.filter(|wedding| !wedding.annulled);
-    Ok(wedding.is_some_and(|wedding| surely_before(on, &date::day_in_viet_nam(wedding.ended_ms))))
-}
-
-/// Warns if a person who marries `other` may still be married to somebody else, or may have been on that date.
-fn warn_of_other_marriages<V: View>(
-    people: &mut Drafts<'_, V>,
-    uid: u64,
-    other: Option<u64>,
-    on: &PartialDate,
-    field: &'static str,
-) -> Step<V> {
-    // The warnings reveal the marital status, which no other rule for a marriage of two registered people reads.
+    if let [one, other] = sides
+        && people.get(one.uid).gender() == people.get(other.uid).gender()
+        && matches!(people.get(one.uid).gender(), Gender::Male | Gender::Female)
+    {
+        return Stop::rejected(ErrorReason::EventConflict, other.field, api::MARRIAGE_SAME_GENDER);
+    }
+    // A stated status tells of a marriage whose dates are unknown.
+    let has_unknown_past = |side: &Side| {
+        people.get(side.uid).marital_status() == MaritalStatus::DivorcedOrWidowed
+            && facts::last(&people.facts(side.uid), FactKind::Marriage).is_none()
+    };
+    let is_long_ago = surely_before(&date::years_after(on, 1), &date::day_of(people.stamp.counters.time_ms));
     let may_know = people.stamp.origin.licence.may_read(&[PersonField::MaritalStatus], "").is_ok();
-    if people.stamp.counters.level < STANDING || !may_know {
-        return Ok(());
-    }
-    let (person, other) = (people.get(uid), other.map(|other| people.get(other)));
-    let is_unnamed =
-        person.marital_status() == MaritalStatus::Married && relation(person, RelationKind::Spouse).is_none();
-    if is_unnamed && !other.is_some_and(|other| spouse::confirms_marriage(other, person)) {
-        people.doubts.push((Doubt::MarriedAlready, field));
-    } else if was_married_after(people, person, other, on)? {
-        people.doubts.push((Doubt::EarlierMarriage, field));
+    if is_long_ago && (may_know || sides.len() == 1) && sides.iter().all(has_unknown_past) {
+        people
+            .doubts
+            .push((Doubt::EndedMarriage, if sides.len() == 1 { "marriage.unregistered" } else { ON }));
     }
     Ok(())
 }
 
-/// Whether a marriage to somebody else than `other` may have ended after `on`. The date of a divorce is not stored, so the day on
-/// which the end was recorded counts, unless either spouse died before that day.
-fn was_married_after<V: View>(
-    people: &Drafts<'_, V>,
-    person: &Person,
-    other: Option<&Person>,
-    on: &PartialDate,
-) -> Step<V, bool> {
-    let died = |it: &Person| it.physical_status.filter(|_| it.is_dead()).and_then(|status| status.since);
-    let mut marriages = ended_marriages(people.view, person.uid)?;
-    // An imported record may still state a spouse who has died.
-    if let Some(stated) = relation(person, RelationKind::Spouse)
-        && spouse::is_deceased(people, stated)?
-    {
-        marriages.push((Some(stated.clone()), people.stamp.counters.time_ms));
+/// Corrects the date of a marriage, and adds a new document to the sources. A less precise form of the stored date changes nothing.
+fn redate<V: View>(people: &mut Drafts<'_, V>, side: &Side, position: usize, on: &PartialDate) -> Step<V> {
+    let all = people.facts(side.uid);
+    let held = all[position].since;
+    let document = people.source.map(|source| &source.document).filter(|document| !document.is_empty());
+    let is_new_document =
+        document.is_some_and(|new| people.get(side.uid).provenance.iter().all(|it| it.document != *new));
+    if is_new_document {
+        people.must_change(side.uid);
     }
-    for (stated, ended_ms) in marriages {
-        let former = stated.as_ref().map(|it| spouse::record_of(people, it)).transpose()?.flatten();
-        let is_same = other.is_some_and(|other| match &former {
-            Some(former) => former.uid == other.uid,
-            None => stated.as_ref().is_some_and(|stated| spouse::names(stated, other)),
-        });
-        let ends = [Some(date::day_in_viet_nam(ended_ms)), died(person), former.as_ref().and_then(died)];
-        if !is_same && ends.iter().flatten().all(|end| surely_before(on, end)) {
-            return Ok(true);
-        }
+    // Only a reader of whole records may see the sources.
+    let reports_document = is_new_document && people.stamp.origin.licence.may_read_whole().is_ok();
+    let is_redated = held.is_some_and(|held| date::compare(&held, on).0.is_ne());
+    if is_redated && facts::end_of(&all, &all[position]).is_some_and(|end| end.cause == EndCause::Divorce) {
+        people.doubts.push((Doubt::EndedMarriage, ON));
+    } else if is_redated && *on == date::day_in_viet_nam(people.stamp.counters.time_ms) {
+        // Today is the default of a form.
+        people.doubts.push((Doubt::EventDate, ON));
+    } else if (is_redated || reports_document) && people.may_warn(&[]) {
+        people.doubts.push((Doubt::MarriageRecorded, ON));
     }
-    Ok(false)
+    if held.is_some_and(|held| date::compare(&held, on) == (Ordering::Equal, date::precision(on))) {
+        return Ok(());
+    }
+    check_marriage_age(people.get(side.uid), on, ON, people.stamp.counters.level)?;
+    let marriages = || facts::valid(&all, FactKind::Marriage);
+    let previous = marriages().rfind(|(other, _)| *other < position).map(|(_, it)| it);
+    let overlaps = previous.is_some_and(|it| facts::begins_after(it, on) || lasted_beyond(&all, it, on))
+        || marriages()
+            .any(|(other, it)| other > position && it.since.is_some_and(|since| surely_before(&since, on)));
+    if overlaps {
+        return Stop::rejected(ErrorReason::EventConflict, ON, api::MARRIAGE_OVERLAPS);
+    }
+    people.change_facts(side.uid, |all, source| {
+        facts::correct(&mut all[position], source, |it| it.since = Some(*on));
+    });
+    Ok(())
 }
 
-/// Records a marriage to somebody who is not registered.
-fn unregistered<V: View>(
+/// Whether a marriage has a recorded end that is certainly after a day.
+fn lasted_beyond(all: &[Fact], marriage: &Fact, day: &PartialDate) -> bool {
+    let end = facts::end_of(all, marriage).filter(|end| end.cause != EndCause::Remarriage);
+    end.and_then(|end| end.on).is_some_and(|end| surely_before(day, &end))
+}
+
+/// Adds a marriage to the facts of one side, provided that the previous one had ended.
+fn insert<V: View>(people: &mut Drafts<'_, V>, side: &Side, marriage: Fact, field: &'static str) -> Step<V> {
+    let (on, all) = (marriage.since.unwrap_or_default(), people.facts(side.uid));
+    let [previous, _] = facts::neighbors(&all, FactKind::Marriage, Some(&on));
+    if let Some(position) = previous {
+        let end = facts::end_of(&all, &all[position]);
+        let implied = match end.map(|end| end.cause) {
+            None | Some(EndCause::Death | EndCause::SpouseDeath) => {
+                implied_end(people, side, &all[position], end.is_none())?
+            }
+            Some(_) => None,
+        };
+        match (implied, end) {
+            (Some((_, Some(died))), _) if surely_before(&on, &died) => {
+                return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_OVERLAPS);
+            }
+            (Some((cause, on)), _) => {
+                people
+                    .change_facts(side.uid, |all, source| facts::end(&mut all[position], cause, on, source));
+            }
+            (None, None) => {
+                return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_HAS_SPOUSE);
+            }
+            (None, Some(end)) if end.cause == EndCause::Death || lasted_beyond(&all, &all[position], &on) => {
+                return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_OVERLAPS);
+            }
+            (None, Some(end))
+                if end.on.is_none_or(|end| surely_before(&on, &end)) && end.cause != EndCause::Removed =>
+            {
+                people.doubts.push((Doubt::EarlierMarriage, field));
+            }
+            (None, Some(_)) => {}
+        }
+    }
+    check_marriage_age(people.get(side.uid), &on, field, people.stamp.counters.level)?;
+    people.change_facts(side.uid, |all, source| facts::record(all, marriage, source));
+    Ok(())
+}
+
+/// The end that a new marriage implies for a previous one without a link: the new one replaces it if it is to the same person or to
+/// nobody named, and a spouse who is registered as dead has ended it.
+fn implied_end<V: View>(
     people: &mut Drafts<'_, V>,
-    uid: u64,
-    stated: &RelatedPerson,
-    on: &PartialDate,
-) -> Step<V> {
-    let stated =
-        RelatedPerson { kind: RelationKind::Spouse.into(), person_uid: 0, since: None, ..stated.clone() };
-    let held = relation(people.get(uid), RelationKind::Spouse).cloned();
-    if held.is_some_and(|held| RelatedPerson { since: None, ..held } == stated) {
-        return correct_marriage_date(people, &[uid], on);
+    side: &Side,
+    previous: &Fact,
+    is_open: bool,
+) -> Step<V, Option<(EndCause, Option<PartialDate>)>> {
+    let other = Some(side.spouse.person_uid).filter(|uid| *uid != 0);
+    let is_paired = other == Some(previous.other_uid) && !previous.relative.as_ref().is_some_and(is_link);
+    if previous.other_uid != 0 || !(is_open || people.get(side.uid).is_dead()) {
+        return Ok(is_paired.then_some((EndCause::Replaced, None)));
     }
-    may_marry(people, uid, None, on, "marriage.one")?;
-    let counters = people.stamp.counters;
-    let was_married = people.get(uid).marital_status() == MaritalStatus::DivorcedOrWidowed;
-    let long_ago = surely_before(&date::years_after(on, 1), &date::day_of(counters.time_ms));
-    if counters.level >= CHANGES && was_married && long_ago {
-        people.doubts.push((Doubt::EndedMarriage, "marriage.unregistered"));
-    } else {
-        warn_of_other_marriages(people, uid, None, on, "marriage.one")?;
-    }
-    let person = people.edit(uid);
-    if person.is_dead() {
-        mark_marriage_ended(person);
-        return Ok(());
-    }
-    let since = Some(*on).filter(|_| counters.level >= MARRIAGE_DAYS);
-    remove(person, RelationKind::Spouse);
-    person.relations.push(RelatedPerson { since, ..stated });
-    person.set_marital_status(MaritalStatus::Married);
-    Ok(())
-}
-
-/// Records a divorce. The request must identify both spouses if they are linked. It may omit a spouse who is only stated by a
-/// document, or not at all. From [`STANDING`] on, it may also identify a spouse whom the records allow but do not lead to.
-pub(super) fn divorce<V: View>(people: &mut Drafts<'_, V>, divorce: &Divorce) -> Step<V> {
-    people.not_in_future(divorce.on.as_ref(), "divorce.on")?;
-    let one = people.name(divorce.one.as_ref(), "divorce.one", "divorce.one")?;
-    let stated = relation(people.get(one), RelationKind::Spouse).cloned();
-    let mut spouse = spouse::registered(people, people.get(one))?;
-    let status_suffices =
-        people.stamp.counters.level >= STANDING && people.get(one).marital_status() == MaritalStatus::Married;
-    if stated.is_none() && spouse.is_none() && !status_suffices {
-        return Stop::rejected(ErrorReason::EventConflict, "divorce.one", api::DIVORCE_NOT_MARRIED);
-    }
-    let other = match &divorce.other {
-        // A spouse whose record is out of use is still a spouse.
-        Some(key) => people.find(Some(key), "divorce.other", "divorce.other")?,
-        None => 0,
-    };
-    if status_suffices && spouse.is_none() && other != 0 && spouse::may_be_couple(people, one, other)? {
-        spouse = Some(other);
-    }
-    let may_be_left_out = stated.as_ref().is_none_or(|stated| !is_link(stated));
-    if other != spouse.unwrap_or_default() && !(other == 0 && may_be_left_out) {
-        let detail = api::DIVORCE_NOT_SPOUSE;
-        return Stop::rejected(ErrorReason::EventConflict, "divorce.other", detail);
-    }
-    let since = stated.and_then(|stated| stated.since);
-    // An imported marriage has no date.
-    let is_too_young = |on: PartialDate| {
-        let mut named = [one, other].into_iter().filter(|uid| *uid != 0).map(|uid| people.get(uid));
-        named.any(|person| younger(person, marriage_age(person), &on))
-    };
-    if since.zip(divorce.on).is_some_and(|(since, on)| surely_before(&on, &since))
-        || (people.may_warn(&[PersonField::BirthDate, PersonField::Gender])
-            && divorce.on.is_some_and(is_too_young))
-    {
-        people.doubts.push((Doubt::EventDate, "divorce.on"));
-    }
-    mark_marriage_ended(people.edit(one));
-    if let Some(spouse) = spouse {
-        mark_marriage_ended(people.take(spouse, "divorce.other", "divorce.other")?);
-        household::part(people, one, spouse);
-    }
-    Ok(())
-}
-
-/// Ends the marriage of a drafted person, if there is one, in both records.
-pub(super) fn end<V: View>(people: &mut Drafts<'_, V>, uid: u64, field: &str) -> Step<V> {
-    let spouse = spouse::registered(people, people.get(uid))?;
-    if spouse.is_none() && relation(people.get(uid), RelationKind::Spouse).is_none() {
-        return Ok(());
-    }
-    mark_marriage_ended(people.edit(uid));
-    if let Some(spouse) = spouse {
-        mark_marriage_ended(people.take(spouse, field, field)?);
-    }
-    Ok(())
-}
-
-fn mark_marriage_ended(person: &mut Person) {
-    remove(person, RelationKind::Spouse);
-    person.set_marital_status(MaritalStatus::DivorcedOrWidowed);
-}
-
-/// Checks that a person was alive on the date, is unmarried, and was not certainly too young. A spouse who is only stated by a
-/// document does not prevent the marriage if that spouse is `other` or has died.
-fn may_marry<V: View>(
-    people: &Drafts<'_, V>,
-    uid: u64,
-    other: Option<u64>,
-    on: &PartialDate,
-    field: &str,
-) -> Step<V> {
-    let (person, level) = (people.get(uid), people.stamp.counters.level);
-    let gone = person.physical_status.and_then(|status| status.since);
-    // A marriage from before a death may be recorded after it.
-    if level < CHANGES || !gone.is_some_and(|gone| surely_before(on, &gone)) {
-        checks::alive(person, field)?;
-    }
-    let conflict = |detail: Text| Err(reject(ErrorReason::EventConflict, field, detail).into());
-    if let Some(spouse) = relation(person, RelationKind::Spouse) {
-        let is_same = |other: u64| spouse::names(spouse, people.get(other));
-        let is_free = level >= CHANGES
-            && !is_link(spouse)
-            && (other.is_some_and(is_same) || spouse::is_deceased(people, spouse)?);
-        if !is_free {
-            return conflict(api::MARRIAGE_HAS_SPOUSE);
+    let Some(stated) = &previous.relative else {
+        // The warning reveals the marital status, which no other rule for a marriage of two registered people reads.
+        let may_know = people.stamp.origin.licence.may_read(&[PersonField::MaritalStatus], "").is_ok();
+        let before = |uid: u64| people.drafts()[&uid].before().unwrap_or(people.get(uid));
+        if may_know && !other.is_some_and(|other| spouse::confirms_marriage(before(other), before(side.uid)))
+        {
+            people.doubts.push((Doubt::MarriedAlready, side.field));
         }
+        return Ok(Some((EndCause::Replaced, None)));
+    };
+    if other.is_some_and(|other| spouse::names(stated, people.get(other))) {
+        return Ok(Some((EndCause::Replaced, None)));
     }
-    Ok(check_marriage_age(person, on, field, level)?)
+    let deceased = spouse::record_of(people, stated)?.filter(Person::is_dead);
+    Ok(deceased.map(|it| (EndCause::SpouseDeath, it.physical_status.and_then(|status| status.since))))
 }
 
-fn marriage_age(person: &Person) -> u32 {
+pub(super) fn marriage_age(person: &Person) -> u32 {
     if person.gender() == Gender::Male { MAN_MARRIES } else { WOMAN_MARRIES }
 }
 
-fn check_marriage_age(person: &Person, on: &PartialDate, field: &str, level: u32) -> Result<(), Rejection> {
+pub(super) fn check_marriage_age(
+    person: &Person,
+    on: &PartialDate,
+    field: &str,
+    level: u32,
+) -> Result<(), Rejection> {
     // Rules may differ between builds only in cluster versions in which the leader alone decides.
     let later = if level < CHANGES { 0 } else { other_rules::later_marriage() };
     if younger(person, marriage_age(person) + later, on) {

@@ -64,11 +64,11 @@ fn marriage_can_be_recorded_after_a_death() {
     applied(&run(&mut r, dies(1, "2026-06-05")));
     assert_eq!(refused(&run(&mut r, marries(1, 2, "2026-06-10"))).0, PersonInactive, "the dead do not marry");
     assert_eq!(doubts(&mut r, context(), marries(1, 2, "1985-10-10")), NONE);
-    assert_eq!((status(&r, 1), status(&r, 2)), ((DivorcedOrWidowed, 0), (DivorcedOrWidowed, 0)));
+    assert_eq!((status(&r, 1), status(&r, 2)), ((Married, 0), (DivorcedOrWidowed, 0)));
     assert!(!applied(&run(&mut r, marries(2, 1, "1985-10-10"))).2, "recorded once");
     // Recording the same marriage by name would leave her married to someone whose death can never be recorded.
     let by_name = || marries_unregistered(2, "Lê Văn Ông", "1985-10-10");
-    assert_eq!(doubts(&mut r, context(), by_name()), [Doubt::EndedMarriage]);
+    assert_eq!(refused(&run(&mut r, by_name())), (EventConflict, "marriage.one"));
     assert_eq!(doubts(&mut r, context(), marries(2, 3, "2026-06-12")), NONE, "a widow marries again");
     // Both have died by the time the marriage is recorded.
     let mut r = couple();
@@ -132,8 +132,8 @@ fn death_ends_an_imported_marriage_for_both() {
             let mut r = imported(man.clone(), woman.clone());
             let before = [record(&r, 1), record(&r, 2)];
             applied(&run(&mut r, dies(dead, "2026-06-05")));
-            let widowed = (DivorcedOrWidowed, 0);
-            assert_eq!((status(&r, 1), status(&r, 2)), (widowed, widowed), "case {n}, {dead} dies");
+            let both = (status(&r, dead), status(&r, 3 - dead));
+            assert_eq!(both, ((Married, 0), (DivorcedOrWidowed, 0)), "case {n}, {dead} dies");
             assert_eq!(status(&r, 3), (Married, 1), "case {n}: another marriage");
             // Annulling the death restores both records completely.
             applied(&run(&mut r, lives(dead)));
@@ -258,13 +258,14 @@ fn marriage_recorded_again_has_its_day_corrected() {
 
 /// Another officer sends the marriage again, after the divorce.
 #[test]
-fn resending_an_ended_marriage_needs_confirmation() {
+fn redating_an_ended_marriage_needs_confirmation() {
     let mut r = couple();
     applied(&run(&mut r, marries(1, 2, "2020-12-05")));
     applied(&run(&mut r, divorces(1, 2)));
-    for on in ["2020-12-05", "2020-12-06", "2020"] {
-        assert_eq!(doubts(&mut r, context(), marries(2, 1, on)), [Doubt::EndedMarriage], "{on}");
+    for on in ["2020-12-05", "2020"] {
+        assert!(!applied(&run(&mut r, marries(2, 1, on))).2, "{on}");
     }
+    assert_eq!(doubts(&mut r, context(), marries(2, 1, "2020-12-06")), [Doubt::EndedMarriage]);
     assert_eq!(status(&r, 1), (DivorcedOrWidowed, 0));
     // No warning if they remarry today, if they marry others today, or if the earlier marriage was annulled.
     let mut others = r.clone();
@@ -316,7 +317,7 @@ fn married_person_without_a_named_spouse_can_divorce() {
         let mut r = married_to_nobody_named();
         applied(&run(&mut r, divorces(1, other)));
         assert_eq!((status(&r, 1), status(&r, 2)), ((DivorcedOrWidowed, 0), (hers, 0)));
-        assert_eq!(refused(&run(&mut r, divorces(1, other))), (EventConflict, "divorce.one"));
+        assert!(!applied(&run(&mut r, divorces(1, other))).2, "recorded once");
         assert_eq!(doubts(&mut r, context(), marries(1, 3, "2026-06-15")), NONE);
     }
     let mut r = married_to_nobody_named();
@@ -328,7 +329,20 @@ fn married_person_without_a_named_spouse_can_divorce() {
 }
 
 #[test]
-fn marriage_dated_inside_an_earlier_one_is_unusual() {
+fn marriage_dated_inside_an_earlier_one_is_rejected() {
+    for end in [dies(1, "2024-03-01"), super::fact_tests::divorces(1, 2, "2024-03-01")] {
+        let mut r = couple();
+        applied(&run(&mut r, marries(1, 2, "2020-12-05")));
+        applied(&run(&mut r, end));
+        assert_eq!(refused(&run(&mut r, marries(3, 2, "2022"))), (EventConflict, "marriage.other"));
+        assert_eq!(doubts(&mut r, context(), marries(2, 3, "2024-03-01")), NONE);
+        assert_eq!(refused(&run(&mut r, marries(2, 3, "2022-11-02"))), (EventConflict, "marriage.on"));
+    }
+}
+
+#[test]
+fn marriage_dated_inside_an_earlier_one_is_unusual_without_facts() {
+    let couple = || Register { counters: Counters { level: STANDING, ..couple().counters }, ..couple() };
     let earlier = [Doubt::EarlierMarriage];
     // The date of a death is stored. Of a divorce, only the day on which it was recorded is.
     for (end, free) in [(dies(1, "2024-03-01"), "2024-03-01"), (divorces(1, 2), "2026-06-15")] {

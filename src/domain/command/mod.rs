@@ -55,13 +55,16 @@
 //! | `trail.rs` | the audit record of the applied writes |
 //! | `write.rs` | dispatches one write to its operation |
 //! | `create.rs`, `replace.rs`, `patch.rs` | add a record, replace it, or replace the fields in an update mask |
-//! | `birth.rs`, `death.rs`, `marriage.rs`, `residence.rs`, `correction.rs`, `adoption.rs` | life events |
+//! | `birth.rs`, `death.rs`, `marriage.rs`, `divorce.rs`, `residence.rs`, `stay.rs`, `nationality.rs`, `correction.rs`, `adoption.rs` | life events |
+//! | `couple.rs` | keeps a marriage the same in the facts of both spouses |
+//! | `legacy/` | life events before cluster version 5 |
 //! | `inheritance.rs` | the values that a newborn gets from the parents |
 //! | `spouse.rs` | finds a person's registered spouse, including for imported records |
 //! | `household.rs` | updates the other members of a household after an event |
-//! | `annul/` | annuls a death, a marriage or a merge, and revives a personal id |
+//! | `annul/` | annuls a fact or a merge, and revives a personal id |
 //! | `merge.rs`, `status.rs` | merge duplicate records; deactivate or reactivate a record |
 //! | `numbers.rs`, `credential.rs`, `eid.rs` | generated personal ids, credentials, and electronic identity accounts |
+//! | `certificate.rs` | birth and marriage certificates, whose numbers can have several holders |
 //! | `protection.rs` | orders and lifts the protections of people at risk |
 //! | `veiled.rs` | hides protected data from the rules, and keeps it in the rows to write |
 //! | `context.rs` | the inputs and the result of evaluating a write |
@@ -95,6 +98,7 @@ mod adoption;
 mod aliases;
 mod annul;
 mod birth;
+mod certificate;
 mod check_write;
 mod checkpoint;
 mod checks;
@@ -107,6 +111,7 @@ mod couple;
 mod create;
 mod credential;
 mod death;
+mod divorce;
 mod doubt;
 #[cfg(test)]
 mod doubt_tests;
@@ -118,12 +123,15 @@ mod eid;
 mod empty_view;
 #[cfg(test)]
 mod event_tests;
+#[cfg(test)]
+mod fact_tests;
 mod finish;
 mod household;
 #[cfg(test)]
 mod household_tests;
 mod identity;
 mod inheritance;
+mod legacy;
 mod links;
 mod lost_update;
 mod marriage;
@@ -132,6 +140,7 @@ mod marriage_tests;
 mod merge;
 #[cfg(test)]
 mod model;
+mod nationality;
 mod node;
 mod numbers;
 mod overlay;
@@ -151,6 +160,8 @@ mod protection_tests;
 #[cfg(test)]
 mod random_events;
 #[cfg(test)]
+mod random_facts;
+#[cfg(test)]
 mod reach_tests;
 mod receipt_key;
 mod recovery;
@@ -160,6 +171,7 @@ mod set;
 mod shared_key;
 mod spouse;
 mod status;
+mod stay;
 #[cfg(test)]
 mod tests;
 mod trail;

@@ -195,14 +195,15 @@ impl Register {
         }
     }
 
-    /// Checks that a record's revision increases with each version, matches the counter, and changes only when the record does.
+    /// Checks that a record's revision increases with each version, matches the counter, and changes only with the record or its facts.
     fn check_revisions(&self, before: &Self) {
         let mut newest = before.counters.revision;
         for (uid, row) in &self.persons {
             let old = before.persons.get(uid);
             if old != Some(row) {
-                let content =
-                    |row: &PersonRow| row.person.clone().map(|p| Person { record_revision: 0, ..p });
+                let content = |row: &PersonRow| {
+                    (row.person.clone().map(|p| Person { record_revision: 0, ..p }), row.facts.clone())
+                };
                 // Several writes of one set may change a record and change it back.
                 let several = self.counters.revision > before.counters.revision + 1;
                 assert!(

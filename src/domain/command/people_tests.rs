@@ -176,7 +176,10 @@ fn permanent_move_stores_its_date() {
     assert!(!applied(&run(&mut r, moves_to("Số 1", None))).2, "the same home keeps its date");
     assert_eq!(doubts(&mut r, context(), moves_to("Số 1", Some("2026-02-01"))), NONE, "a correction");
     let earlier = || moves_to("Số 2", Some("2026-01-31"));
-    let outcome = run_as(&mut r, confirming(&[EventDate]), earlier());
+    assert_eq!(doubts(&mut r, context(), earlier()), [Doubt::EarlierFact]);
+    let mut without_facts = r.clone();
+    without_facts.counters.level = STANDING;
+    let outcome = run_as(&mut without_facts, confirming(&[EventDate]), earlier());
     assert_eq!(refused(&outcome), (ErrorReason::EventConflict, "move.since"));
     applied(&run(&mut r, moves_to("Số 1", Some("2026-01-01"))));
     applied(&run(&mut r, earlier()));

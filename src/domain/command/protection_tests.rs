@@ -33,7 +33,7 @@ fn order(uid: u64, kind: ProtectionKind) -> SetProtection {
     }
 }
 
-fn hide(uid: u64) -> Kind {
+pub(super) fn hide(uid: u64) -> Kind {
     Kind::SetProtection(order(uid, ProtectionKind::Whereabouts))
 }
 
@@ -193,13 +193,16 @@ fn full_hidden_list_keeps_its_entries_in_force() {
     let before = record(&r, 1).temporary_residences;
     applied(&send(&mut r, stays_in(1, "24", TODAY.year)));
     let after = record(&r, 1).temporary_residences;
-    assert_eq!((&after[0], &after[1..7], &after[7].address), (&before[0], &before[2..], &home("24")));
+    let lost: Vec<_> =
+        before.iter().filter(|stay| !after.contains(stay)).map(|stay| stay.since.unwrap().year).collect();
+    assert_eq!((lost, &after[7].address), (vec![2010], &home("24")));
     for province in ["01", "04", "08", "11", "12", "14"] {
         applied(&send(&mut r, stays_in(1, province, TODAY.year)));
     }
     let in_force = record(&r, 1).temporary_residences;
     assert!(applied(&send(&mut r, stays_in(1, "79", TODAY.year))).2);
-    assert_eq!((&in_force[0], &in_force), (&before[0], &record(&r, 1).temporary_residences));
+    assert!(in_force.contains(&before[7]));
+    assert_eq!(in_force, record(&r, 1).temporary_residences);
 }
 
 #[test]
@@ -379,16 +382,16 @@ fn sealed_marriage_is_annulled_only_with_the_right() {
     let annul = |one, other| {
         event(Life::AnnulMarriage(AnnulMarriage { one: key(one), other: key(other), grounds: grounds() }))
     };
-    for later in [Some(divorce()), None] {
-        let mut r = sealed_wife(later);
-        let of_stranger = send(&mut r, annul(1, 3));
-        assert_eq!(refused(&of_stranger), (ErrorReason::EventConflict, "annul_marriage.other"));
-        for (one, other) in [(1, 2), (2, 1)] {
-            assert_eq!(send(&mut r, annul(one, other)).rejection(), of_stranger.rejection());
-        }
-        let (_, revision, _) = applied(&run(&mut r, annul(1, 2)));
-        assert_eq!([1, 2].map(|uid| record(&r, uid).record_revision), [revision; 2]);
+    let mut r = sealed_wife(Some(divorce()));
+    let of_stranger = send(&mut r, annul(1, 3));
+    assert_eq!(refused(&of_stranger), (ErrorReason::EventConflict, "annul_marriage.other"));
+    for (one, other) in [(1, 2), (2, 1)] {
+        assert_eq!(send(&mut r, annul(one, other)).rejection(), of_stranger.rejection());
     }
+    let (_, revision, _) = applied(&run(&mut r, annul(1, 2)));
+    assert_eq!([1, 2].map(|uid| record(&r, uid).record_revision), [revision; 2]);
+    // A marriage that is in force is not part of the past.
+    applied(&send(&mut sealed_wife(None), annul(1, 2)));
 }
 
 #[test]
@@ -407,12 +410,12 @@ fn warning_of_an_ended_marriage_does_not_identify_a_sealed_spouse() {
 }
 
 #[test]
-fn annulled_death_restores_a_sealed_marriage_only_with_the_right() {
-    for (is_by_agency, links) in [(true, 0), (false, 1)] {
+fn annulled_death_restores_a_sealed_marriage_that_the_record_shows() {
+    for is_by_agency in [true, false] {
         let mut r = sealed_wife(Some(Life::Death(Death { person: key(1), on: Some(TODAY), missing: false })));
         let annul = AnnulDeath { person: key(1), grounds: grounds(), ..AnnulDeath::default() };
         let annul = event(Life::AnnulDeath(annul));
         applied(&if is_by_agency { send(&mut r, annul) } else { run(&mut r, annul) });
-        assert_eq!([1, 2].map(|uid| record(&r, uid).relations.len()), [links; 2]);
+        assert_eq!([1, 2].map(|uid| record(&r, uid).relations[0].kind()), [RelationKind::Spouse; 2]);
     }
 }

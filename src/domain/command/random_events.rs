@@ -16,6 +16,7 @@ use super::model::Register;
 use super::*;
 use crate::consistency::{Records, Rule};
 use crate::date::day_of;
+use crate::facts;
 use crate::level::HIGHEST;
 
 const EVENTS: usize = 10_000;
@@ -151,6 +152,9 @@ pub(super) fn check(register: &Register) {
         }
         let dead = person.physical_status.is_some_and(|s| s.kind() == PhysicalStatusKind::Deceased);
         let spouse = person.relations.iter().find(|r| r.kind() == RelationKind::Spouse);
+        let mut projected = person.clone();
+        facts::project(&facts::of_row(row), &mut projected);
+        assert!(person.merged_into != 0 || projected == *person, "person {uid}: the facts yield the record");
         assert!(
             !dead || (person.residence_file_no.is_empty() && spouse.is_none()),
             "person {uid}: the dead live nowhere"
@@ -175,9 +179,9 @@ pub(super) fn check(register: &Register) {
 
 /// Whether a relation is the counterpart of one in the record of `uid`.
 fn is_reverse_link(relation: &RelatedPerson, back: &RelatedPerson, uid: u64) -> bool {
-    use RelationKind::{Child, Father, Mother, Spouse};
+    use RelationKind::{Child, Father, Mother, Spouse, SpouseUntilDeath};
     let fits = match relation.kind() {
-        Spouse => back.kind() == Spouse,
+        Spouse | SpouseUntilDeath => back.kind == relation.kind,
         Child => matches!(back.kind(), Father | Mother),
         Father | Mother => back.kind() == Child,
         _ => false,

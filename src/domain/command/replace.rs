@@ -2,13 +2,17 @@
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
-use dancu_proto::registry::{ErrorReason, PatchPerson, Person, Rejection, UpdatePerson};
+use dancu_proto::registry::{
+    ErrorReason, Fact, FactKind, MaritalStatus, PatchPerson, Person, Rejection, UpdatePerson, WriteKind,
+};
 use dancu_proto::store::PersonRow;
 
 use super::drafts::Drafts;
-use super::{Step, View, aliases, patch, protected_fields};
+use super::{Step, Stop, View, aliases, couple, patch, protected_fields};
 use crate::consistency::is_same_home;
+use crate::facts;
 use crate::fields::RESIDENCE_SINCE;
+use crate::level::FACTS;
 
 /// Replaces a whole record.
 pub(super) fn update<V: View>(people: &mut Drafts<'_, V>, update: &UpdatePerson) -> Step<V> {
@@ -18,7 +22,8 @@ pub(super) fn update<V: View>(people: &mut Drafts<'_, V>, update: &UpdatePerson)
     let record = people.edit(uid);
     *record = update.person.clone().unwrap_or_default();
     settle_move_date(before.as_deref(), record);
-    Ok(keep(before.as_deref(), record)?)
+    keep(before.as_deref(), record)?;
+    follow_up(people, uid)
 }
 
 /// Replaces the fields that the mask names.
@@ -32,7 +37,46 @@ pub(super) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
     if !paths.iter().any(|path| path == RESIDENCE_SINCE) {
         settle_move_date(before.as_deref(), record);
     }
-    Ok(keep(before.as_deref(), record)?)
+    keep(before.as_deref(), record)?;
+    follow_up(people, uid)
+}
+
+/// Applies the consequences of a replaced value: a person whose permanent residence is removed leaves the household, and a corrected
+/// date of death also dates the end of the spouse's marriage. Rejects a value that denies a recorded event.
+fn follow_up<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V> {
+    let Some(row) = people.row(uid).filter(|_| people.stamp.counters.level >= FACTS) else { return Ok(()) };
+    let (Some(before), after) = (&row.person, people.edit(uid)) else { return Ok(()) };
+    let is_by = |it: &Fact, write| it.recorded.as_ref().is_some_and(|by| by.write() == write);
+    let has_married =
+        facts::valid(&row.facts, FactKind::Marriage).any(|(_, it)| is_by(it, WriteKind::Marriage));
+    if has_married
+        && before.marital_status != after.marital_status
+        && after.marital_status() == MaritalStatus::NeverMarried
+    {
+        return Stop::rejected(
+            ErrorReason::EventConflict,
+            "person.marital_status",
+            api::RECORD_CONTRADICTS_EVENT,
+        );
+    }
+    let nationality = facts::last(&row.facts, FactKind::Nationality).map(|it| &row.facts[it]);
+    if before.nationalities != after.nationalities
+        && nationality.is_some_and(|it| is_by(it, WriteKind::NationalityChange))
+    {
+        return Stop::rejected(
+            ErrorReason::EventConflict,
+            "person.nationalities",
+            api::RECORD_CONTRADICTS_EVENT,
+        );
+    }
+    let is_homeless = before.permanent_residence.is_some() && after.permanent_residence.is_none();
+    if is_homeless && before.residence_file_no == after.residence_file_no {
+        (after.residence_file_no, after.household_role) = Default::default();
+    }
+    if before.is_dead() && after.is_dead() && before.physical_status != after.physical_status {
+        couple::settle(people, uid, "person.physical_status")?;
+    }
+    Ok(())
 }
 
 /// Keeps the date of the last move while the home stays the same, and drops it when the home changes without a new date. A client

@@ -12,8 +12,8 @@
 //! * If only some members move to a different home, they leave the household.
 //!
 //! A permanent move also stores the date on which it took effect, by default today. A move to the same home keeps the stored date,
-//! or corrects it if the request specifies one. A move that precedes the stored date is rejected, because it would replace a later
-//! address.
+//! or corrects it if the request specifies one. A move that precedes the stored date records an earlier residence, or is rejected
+//! in a cluster version without facts.
 //!
 //! A province may record a move of anybody into its territory. Only a permanent move, which takes the person away from the former
 //! province, gives it access to the person. See `Person.unconfirmed_provinces`.
@@ -23,16 +23,18 @@ use std::collections::BTreeSet;
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    Address, Doubt, ErrorReason, HouseholdRole, Move, PartialDate, Person, Rejection, ResidenceKind,
-    TemporaryResidence,
+    Address, Deregistration, Doubt, ErrorReason, FactKind, HouseholdRole, Move, PartialDate, Person,
+    Rejection, ResidenceKind,
 };
 
+use super::death::{precedes_death, warn_if_head_leaves};
 use super::drafts::Drafts;
 use super::household::{PreviousHead, members, update_roles};
-use super::{Step, Stop, View, checks};
-use crate::consistency::{exists_today, is_one_home, is_same_home, is_within_term, overlap};
+use super::{Step, Stop, View, checks, legacy, stay};
+use crate::consistency::{exists_today, is_one_home, is_same_home};
 use crate::date::{day_in_viet_nam, day_of, surely_before};
-use crate::level::{CHANGES, STANDING};
+use crate::facts;
+use crate::level::{CHANGES, FACTS, STANDING};
 
 const FILE: &str = "move.residence_file_no";
 const SINCE: &str = "move.since";
@@ -46,14 +48,17 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         if movers.iter().any(|(other, _)| *other == uid) {
             return Stop::rejected(ErrorReason::FieldInvalid, &field, api::MOVE_PERSON_REPEATED);
         }
-        if people.get(uid).is_dead() {
+        let may_be_late = people.stamp.counters.level >= FACTS && change.kind() != ResidenceKind::Current;
+        let is_late =
+            may_be_late && change.since.is_some_and(|since| precedes_death(people.get(uid), &since));
+        if people.get(uid).is_dead() && !is_late {
             return Err(reject(ErrorReason::PersonInactive, field, api::PERSON_DECEASED).into());
         }
         movers.push((uid, mover.household_role));
     }
     let counters = people.stamp.counters;
     if counters.level < CHANGES {
-        movers.iter().for_each(|(uid, role)| move_under_old_rules(people.edit(*uid), change, *role));
+        movers.iter().for_each(|(uid, role)| legacy::move_person(people.edit(*uid), change, *role));
         return Ok(());
     }
     let today = day_of(counters.time_ms);
@@ -70,10 +75,20 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         movers.iter().for_each(|(uid, _)| licence.vouch_for(people.edit(*uid), to, has_ended));
     }
     match change.kind() {
-        ResidenceKind::Permanent => move_permanently(people, change, &movers)?,
+        ResidenceKind::Permanent => {
+            let mut present = Vec::new();
+            for mover in movers {
+                if counters.level < FACTS || !record_late_move(people, change, mover)? {
+                    present.push(mover);
+                }
+            }
+            if !present.is_empty() {
+                move_permanently(people, change, &present)?;
+            }
+        }
         ResidenceKind::Temporary => {
             for (uid, _) in movers {
-                if !add_temporary_residence(people.edit(uid), change, today, counters.level) {
+                if !stay::record(people, uid, change) {
                     people.doubts.push((Doubt::TemporaryTerm, "move.until"));
                 }
             }
@@ -84,6 +99,95 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         // `validate::frame` rejects it.
         ResidenceKind::Unspecified => {}
     }
+    Ok(())
+}
+
+/// Records a move that later events have overtaken: the person has moved again since, or has died. It affects nobody else. Returns
+/// false for any other move.
+fn record_late_move<V: View>(
+    people: &mut Drafts<'_, V>,
+    change: &Move,
+    (uid, role): (u64, i32),
+) -> Step<V, bool> {
+    let (Some(since), Some(to), all) = (&change.since, &change.to, people.facts(uid)) else {
+        return Ok(false);
+    };
+    let [previous, next] = facts::neighbors(&all, FactKind::PermanentResidence, Some(since));
+    let is_there =
+        |position: &usize| all[*position].address.as_ref().is_some_and(|home| is_same_home(home, to));
+    let same = previous.filter(is_there).or(next.filter(is_there));
+    let is_present = next.is_none() || same == facts::last(&all, FactKind::PermanentResidence);
+    let person = people.get(uid).clone();
+    if is_present && !person.is_dead() {
+        return Ok(false);
+    }
+    checks::move_date(people, &person, since, SINCE)?;
+    // A province may bring anybody into its territory, but not change the past of a person from elsewhere.
+    if people.stamp.origin.licence.may_touch(&person, "").is_err() {
+        return Stop::rejected(ErrorReason::EventConflict, SINCE, api::MOVE_BEFORE_LATEST);
+    }
+    if !is_present {
+        note_earlier_fact(people, uid, SINCE);
+    }
+    people.change_facts(uid, |all, source| {
+        let kind = FactKind::PermanentResidence;
+        let position = same.unwrap_or_else(|| facts::record(all, facts::new(kind, change.since), source));
+        facts::correct(&mut all[position], source, |home| {
+            (home.address, home.since) = (change.to.clone(), change.since);
+            if !change.residence_file_no.is_empty() {
+                (home.residence_file_no, home.household_role) = (change.residence_file_no.clone(), role);
+            }
+        });
+    });
+    if is_present {
+        follow_with_current_residence(people.edit(uid), &person);
+    }
+    Ok(true)
+}
+
+/// Notes that an event changes only a drafted person's past. A writer who may not read the past must not learn whether it did.
+pub(super) fn note_earlier_fact<V: View>(people: &mut Drafts<'_, V>, uid: u64, field: &'static str) {
+    people.doubts.push((Doubt::EarlierFact, field));
+    if !people.stamp.origin.licence.reads_history() {
+        people.must_change(uid);
+    }
+}
+
+/// Moves the current residence along with the permanent one, if they were one home.
+fn follow_with_current_residence(person: &mut Person, before: &Person) {
+    let homes = before.current_residence.as_ref().zip(before.permanent_residence.as_ref());
+    if homes.is_some_and(|(current, permanent)| is_one_home(current, permanent)) {
+        person.current_residence.clone_from(&person.permanent_residence);
+    }
+}
+
+/// Deletes the registration of a permanent residence.
+pub(super) fn deregister<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Deregistration) -> Step<V> {
+    const PERSON: &str = "deregistration.person";
+    const ON: &str = "deregistration.on";
+    let uid = people.find(event.person.as_ref(), PERSON, PERSON)?;
+    let (on, all) = (event.on.unwrap_or_default(), people.facts(uid));
+    checks::move_date(people, people.get(uid), &on, ON)?;
+    if !precedes_death(people.get(uid), &on) {
+        return Stop::rejected(ErrorReason::PersonInactive, PERSON, api::PERSON_DECEASED);
+    }
+    let [previous, next] = facts::neighbors(&all, FactKind::PermanentResidence, Some(&on));
+    let previous = previous.map(|previous| &all[previous]);
+    if next.is_some() {
+        note_earlier_fact(people, uid, ON);
+    } else {
+        warn_if_head_leaves(people, uid, PERSON)?;
+    }
+    if previous.is_some_and(|it| it.address.is_none() && it.since == event.on) {
+        return Ok(());
+    }
+    if next.is_none() && previous.is_none_or(|it| it.address.is_none()) {
+        return Stop::rejected(ErrorReason::EventConflict, PERSON, api::DEREGISTRATION_NO_RESIDENCE);
+    }
+    people.grounds = event.grounds.as_ref();
+    people.change_facts(uid, |all, source| {
+        facts::record(all, facts::new(FactKind::PermanentResidence, event.on), source)
+    });
     Ok(())
 }
 
@@ -107,12 +211,8 @@ fn move_permanently<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: 
         let since = effective_date(people, &before, change, &to)?;
         let person = people.edit(uid);
         person.permanent_residence_since = since;
-        if let Some((current, permanent)) = before.current_residence.zip(before.permanent_residence)
-            && is_one_home(&current, &permanent)
-        {
-            person.current_residence = Some(to.clone());
-        }
         person.permanent_residence = Some(to.clone());
+        follow_with_current_residence(person, &before);
         if !stays_in {
             person.residence_file_no.clone_from(file);
             person.household_role = role;
@@ -170,63 +270,4 @@ fn effective_date<V: View>(
         return Err(reject(ErrorReason::EventConflict, SINCE, api::MOVE_BEFORE_LATEST));
     }
     Ok(Some(since))
-}
-
-/// Adds a temporary residence, or replaces the one at the same address that it extends or corrects. Returns false if it has no
-/// end date or exceeds the legal maximum.
-fn add_temporary_residence(person: &mut Person, change: &Move, today: PartialDate, level: u32) -> bool {
-    let Move { to: address, since, until, .. } = change.clone();
-    let new = TemporaryResidence { address, since, until };
-    let is_same = |held: &&mut TemporaryResidence| {
-        let homes = held.address.as_ref().zip(new.address.as_ref());
-        homes.is_some_and(|(held, new)| {
-            held.detail.is_empty() == new.detail.is_empty() && is_one_home(held, new)
-        }) && overlap(held, &new)
-    };
-    let held = person.temporary_residences.iter_mut().find(is_same);
-    let ends = held.as_ref().and_then(|held| held.until);
-    let later = |from: PartialDate, day: PartialDate| if surely_before(&from, &day) { day } else { from };
-    let begins = since.into_iter().chain(ends).fold(today, later);
-    let is_within = is_within_term(&begins, until.as_ref());
-    match held {
-        Some(held) if level >= STANDING && is_another_period(held, &new) => *held = joined(held, new, &today),
-        Some(held) => *held = TemporaryResidence { since: new.since.or(held.since), ..new },
-        None => person.temporary_residences.push(new),
-    }
-    is_within
-}
-
-/// Whether a stay differs from the recorded one in both dates, as a renewal does. A change of one date is a correction.
-fn is_another_period(held: &TemporaryResidence, new: &TemporaryResidence) -> bool {
-    new.since.is_some() && new.since != held.since && new.until != held.until
-}
-
-/// One stay that covers the days of two overlapping stays. A date that the recorded stay lacks is taken from the new one, unless
-/// the stay would then begin in the future.
-fn joined(held: &TemporaryResidence, new: TemporaryResidence, today: &PartialDate) -> TemporaryResidence {
-    let latest_start = held.since.unwrap_or(*today);
-    let since = new.since.filter(|since| surely_before(since, &latest_start)).or(held.since);
-    let until =
-        held.until.filter(|held| new.until.is_some_and(|new| surely_before(&new, held))).or(new.until);
-    TemporaryResidence { since, until, ..new }
-}
-
-/// Applies a move under the rules of cluster versions before [`CHANGES`].
-fn move_under_old_rules(person: &mut Person, change: &Move, role: i32) {
-    match change.kind() {
-        ResidenceKind::Permanent => {
-            person.permanent_residence.clone_from(&change.to);
-            person.residence_file_no.clone_from(&change.residence_file_no);
-            person.household_role = role;
-        }
-        ResidenceKind::Temporary => {
-            let Move { to: address, since, until, .. } = change.clone();
-            let residence = TemporaryResidence { address, since, until };
-            if !person.temporary_residences.contains(&residence) {
-                person.temporary_residences.push(residence);
-            }
-        }
-        ResidenceKind::Current => person.current_residence.clone_from(&change.to),
-        ResidenceKind::Unspecified => {}
-    }
 }

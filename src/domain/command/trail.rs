@@ -11,21 +11,22 @@
 use std::sync::LazyLock;
 
 use dancu_proto::WRITE_LOG;
+use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    AccessRecord, AccessedPerson, AppliedWrite, PartialDate, Person, PersonField, SetProtection, Write,
-    WriteKind,
+    AccessRecord, AccessedPerson, AppliedWrite, CredentialStatus, EidState, PartialDate, Person, PersonField,
+    PersonStatus, SetProtection, Write, WriteAction, WriteKind,
 };
 use dancu_proto::store::{Command, PersonRow, Sender};
 
 use super::context::Applied;
 use super::{Counters, Effect, revision_of, uid_of};
-use crate::access;
 use crate::date::{day_in_viet_nam, surely_before};
-use crate::level::STANDING;
+use crate::level::{FACTS, STANDING};
 use crate::policy::Licence;
 use crate::protection::{Veil, ordered};
+use crate::{access, facts};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -34,6 +35,8 @@ const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 pub(super) struct Trail {
     /// False if the caller wants no record, or the cluster version has none.
     is_kept: bool,
+    /// Whether the cluster version records the direction of a write.
+    has_actions: bool,
     persons: Vec<AccessedPerson>,
     withheld_days: u32,
     /// The current day, if the writer may see through protections.
@@ -43,7 +46,7 @@ pub(super) struct Trail {
 impl Trail {
     /// Starts a record, if this cluster version records writes.
     pub(super) fn at(level: u32) -> Self {
-        Self { is_kept: level >= STANDING, ..Self::default() }
+        Self { is_kept: level >= STANDING, has_actions: level >= FACTS, ..Self::default() }
     }
 
     /// Notes the permissions under which the writes are made.
@@ -59,7 +62,8 @@ impl Trail {
         }
         let (kind, subject) = (kind_of(write, applied), applied.written.person_uid);
         let protection = if let Some(Kind::SetProtection(set)) = &write.write { set.kind } else { 0 };
-        let unchanged = AppliedWrite { kind: kind.into(), protection, ..AppliedWrite::default() };
+        let action = if self.has_actions { action_of(write).into() } else { 0 };
+        let unchanged = AppliedWrite { kind: kind.into(), protection, action, ..AppliedWrite::default() };
         let first = self.persons.len();
         self.persons.push(person(subject, unchanged));
         for effect in &applied.effects {
@@ -71,6 +75,7 @@ impl Trail {
                 revision: revision_of(row),
                 indirect: uid != subject && !is_mutual(kind),
                 protection,
+                action,
             };
             let through_protection = previous.iter().chain([row]).any(|version| self.unveils(version));
             let changed = AccessedPerson { through_protection, ..person(uid, write) };
@@ -122,14 +127,19 @@ fn person(uid: u64, write: AppliedWrite) -> AccessedPerson {
     AccessedPerson { uid, write: Some(write), ..AccessedPerson::default() }
 }
 
-/// The fields that differ between two versions. For a first version, the fields that have values.
+/// The fields that differ between two versions, or whose past does. For a first version, the fields that have values.
 fn changed_fields(before: Option<&PersonRow>, after: &PersonRow) -> Vec<i32> {
     static NOBODY: LazyLock<Person> = LazyLock::new(Person::default);
     static FIELDS: LazyLock<Vec<PersonField>> =
         LazyLock::new(|| (1..64).filter_map(|number| PersonField::try_from(number).ok()).collect());
+    let past: Vec<_> = facts::fields_changed_at(&after.facts, revision_of(after)).collect();
     let [before, after] =
         [before, Some(after)].map(|row| row.and_then(|row| row.person.as_ref()).unwrap_or(&NOBODY));
-    FIELDS.iter().filter(|field| access::differs(**field, before, after)).map(|field| *field as i32).collect()
+    FIELDS
+        .iter()
+        .filter(|field| past.contains(field) || access::differs(**field, before, after))
+        .map(|field| *field as i32)
+        .collect()
 }
 
 /// True if a write of this kind is about both of the people that it names.
@@ -139,6 +149,35 @@ fn is_mutual(kind: WriteKind) -> bool {
 }
 
 fn kind_of(write: &Write, applied: &Applied) -> WriteKind {
+    match &write.write {
+        Some(Kind::SetProtection(set)) if !set.lift && shortens(set, applied) => WriteKind::ShortenProtection,
+        _ => kind_of_write(write),
+    }
+}
+
+/// The direction of a write whose kind has several.
+fn action_of(write: &Write) -> WriteAction {
+    match &write.write {
+        Some(Kind::SetStatus(set)) if set.status() == PersonStatus::Inactive => WriteAction::Deactivate,
+        Some(Kind::SetStatus(_)) => WriteAction::Reactivate,
+        Some(Kind::Credential(change)) => match &change.change {
+            Some(Change::Status(to)) if to.status() == CredentialStatus::Suspended => WriteAction::Suspend,
+            Some(Change::Status(to)) if to.status() == CredentialStatus::Revoked => WriteAction::Revoke,
+            Some(Change::Status(_)) => WriteAction::Unsuspend,
+            Some(Change::Update(_)) => WriteAction::Update,
+            Some(Change::Issue(_)) | None => WriteAction::Issue,
+        },
+        Some(Kind::Eid(change)) if change.state() == EidState::Locked => WriteAction::Lock,
+        Some(Kind::Eid(change)) if change.state() == EidState::Unlocked => WriteAction::Unlock,
+        Some(Kind::Event(event)) if matches!(&event.event, Some(Life::Death(death)) if death.missing) => {
+            WriteAction::DeclareMissing
+        }
+        _ => WriteAction::Unspecified,
+    }
+}
+
+/// The kind of a write, as far as the request tells it.
+pub(super) fn kind_of_write(write: &Write) -> WriteKind {
     let Some(kind) = &write.write else { return WriteKind::Unspecified };
     match kind {
         Kind::Create(_) => WriteKind::Create,
@@ -151,7 +190,6 @@ fn kind_of(write: &Write, applied: &Applied) -> WriteKind {
         Kind::Credential(_) => WriteKind::Credential,
         Kind::Eid(_) => WriteKind::Eid,
         Kind::SetProtection(set) if set.lift => WriteKind::LiftProtection,
-        Kind::SetProtection(set) if shortens(set, applied) => WriteKind::ShortenProtection,
         Kind::SetProtection(_) => WriteKind::OrderProtection,
         Kind::Event(event) => event.event.as_ref().map_or(WriteKind::Unspecified, kind_of_event),
     }
@@ -179,5 +217,9 @@ fn kind_of_event(event: &Life) -> WriteKind {
         Life::AnnulMarriage(_) => WriteKind::AnnulMarriage,
         Life::AnnulMerge(_) => WriteKind::AnnulMerge,
         Life::RevivePersonalId(_) => WriteKind::RevivePersonalId,
+        Life::AnnulFact(_) => WriteKind::AnnulFact,
+        Life::Recognition(_) => WriteKind::Recognition,
+        Life::NationalityChange(_) => WriteKind::NationalityChange,
+        Life::Deregistration(_) => WriteKind::Deregistration,
     }
 }

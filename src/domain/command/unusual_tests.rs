@@ -99,7 +99,7 @@ fn contradiction_is_refused_for_every_caller() {
     for (mut r, write, doubt) in [
         (r.clone(), born(person("Lê Út", Female, "2026-04-15"), 1, 2), Doubt::BirthInterval),
         (r, dies("2019-01-01"), Doubt::EventDate),
-        (widow, again, Doubt::EndedMarriage),
+        (widow, again, Doubt::UnendedMarriage),
     ] {
         let outcome = run_as(&mut r, context(), write).outcome;
         let Some(Outcome::Rejected(why)) = outcome else { panic!("{doubt:?} is refused") };

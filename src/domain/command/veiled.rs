@@ -21,13 +21,18 @@
 use std::cell::Cell;
 use std::sync::Arc;
 
-use dancu_proto::registry::{PartialDate, Person, ProtectionKind, RelationKind, TemporaryResidence};
+use dancu_proto::registry::{
+    Fact, FactKind, FactSource, PartialDate, Person, ProtectionKind, RelationKind, TemporaryResidence,
+    WriteKind,
+};
 use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
 
 use super::context::Applied;
 use super::links::linked;
 use super::{Alias, Counters, Effect, View, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
+use crate::facts::{self, Visible};
+use crate::level::FACTS;
 use crate::policy::{Licence, Policies, PolicyKey};
 use crate::protection::{Veil, inherit, ordered};
 use crate::validate::{CONTACTS, LIST_ITEMS, PROVENANCES};
@@ -39,6 +44,8 @@ pub(super) struct Veiled<'a, V> {
     /// Whether the writer is limited to provinces. Without the right, it has access to nobody whose whereabouts are hidden.
     is_provincial: bool,
     time_ms: u64,
+    /// Whether rows have facts in this cluster version.
+    has_facts: bool,
     /// Whether any record that was read has a protection. If none has, there is nothing to settle.
     has_met_protection: Cell<bool>,
 }
@@ -47,7 +54,8 @@ impl<'a, V: View> Veiled<'a, V> {
     pub(super) fn new(stored: &'a V, licence: &Licence, counters: Counters) -> Self {
         let (sees_through, time_ms) = (licence.sees_protected(), counters.time_ms);
         let is_provincial = licence.is_of_provinces();
-        Self { stored, sees_through, is_provincial, time_ms, has_met_protection: Cell::new(false) }
+        let has_facts = counters.level >= FACTS;
+        Self { stored, sees_through, is_provincial, time_ms, has_facts, has_met_protection: Cell::new(false) }
     }
 
     fn today(&self) -> PartialDate {
@@ -104,8 +112,55 @@ impl<'a, V: View> Veiled<'a, V> {
         Ok(is_marked.then(|| Veil::of(&survivor, &self.today())))
     }
 
-    /// Turns the effects of a write that was decided on this view into effects on the stored rows.
-    pub(super) fn settle(&self, mut applied: Applied) -> Result<Applied, V::Error> {
+    /// All facts of a current row and those that the writer gets, if the writer does not get the row's facts as they are.
+    fn veiled_facts(
+        &self,
+        row: &PersonRow,
+        veil: Option<Veil>,
+    ) -> Result<Option<(Vec<Fact>, Visible)>, V::Error> {
+        let may_be_sealed = |it: &Fact| it.other_uid != 0 && (it.annulled.is_some() || !it.ends.is_empty());
+        if self.sees_through || !self.has_facts || (veil.is_none() && !row.facts.iter().any(may_be_sealed)) {
+            return Ok(None);
+        }
+        // No rule tells the writer how a link that the record shows was recorded.
+        let of_relative = |uid, is_shown| match is_shown {
+            true => Ok(Veil::default()),
+            false => Ok(Veil::of(&self.surviving_record(uid)?, &self.today())),
+        };
+        let all = facts::of_row(row);
+        let visible =
+            Visible::of((&all, row.written_at_ms), veil.unwrap_or_default(), of_relative, |_| false)?;
+        let is_veiled = veil.is_some() || visible.facts != all;
+        self.has_met_protection.set(self.has_met_protection.get() || is_veiled);
+        Ok(is_veiled.then_some((all, visible)))
+    }
+
+    /// Puts the hidden facts back into a row whose record has been restored.
+    fn restore_facts(
+        &self,
+        row: &mut PersonRow,
+        stored: &PersonRow,
+        source: &FactSource,
+    ) -> Result<(), V::Error> {
+        let veil = self.veil(stored)?;
+        let (Some((all, visible)), Some(after), Some(before)) =
+            (self.veiled_facts(stored, veil)?, &row.person, &stored.person)
+        else {
+            return Ok(());
+        };
+        let restored =
+            (before.merged_into == 0).then(|| visible.restore(&all, &row.facts, veil.unwrap_or_default()));
+        row.facts = facts::to_store((stored, before), restored, after, source);
+        Ok(())
+    }
+
+    /// Whether [`Self::settle`] has anything to do, as far as the rows read until now show.
+    pub(super) fn has_met_protection(&self) -> bool {
+        self.has_met_protection.get()
+    }
+
+    /// Turns the effects of a write that was decided on this view into effects on the stored rows. `source` is that of its facts.
+    pub(super) fn settle(&self, mut applied: Applied, source: &FactSource) -> Result<Applied, V::Error> {
         if !self.has_met_protection.get() {
             return Ok(applied);
         }
@@ -120,9 +175,12 @@ impl<'a, V: View> Veiled<'a, V> {
                 self.protect_newborn(after)?;
                 continue;
             };
+            let mut earlier_home = None;
             if let Some(veil) = self.veil(stored)? {
                 if self.is_provincial && veil.hides_whereabouts() {
                     discard_replacements(after, before);
+                } else if self.has_facts && veil.hides_whereabouts() && source.write() == WriteKind::Move {
+                    earlier_home = take_earlier_home(after, before);
                 }
                 restore(after, before, veil, &self.today());
                 households.push((
@@ -137,6 +195,12 @@ impl<'a, V: View> Veiled<'a, V> {
                 annulment = previous.clone().map(|merged| (merged, row.clone()));
             } else if before.merged_into == 0 && after.merged_into != 0 {
                 merge = Some(row.clone());
+            }
+            if let Some(stored) = previous {
+                self.restore_facts(Arc::make_mut(row), stored, source)?;
+            }
+            if let Some(home) = earlier_home {
+                facts::add_earlier_home(Arc::make_mut(row), home, source);
             }
         }
         households.into_iter().for_each(|(uid, old, new)| reindex(&mut applied.effects, uid, old, new));
@@ -220,7 +284,11 @@ impl<'a, V: View> Veiled<'a, V> {
         if is_hidden || before.as_ref() != Some(&survivor) {
             let revision = revision_of(duplicate);
             (survivor.record_revision, applied.written.record_revision) = (revision, revision);
-            let row = Arc::new(PersonRow { person: Some(survivor), ..duplicate.clone() });
+            let row = Arc::new(PersonRow {
+                person: Some(survivor),
+                facts: previous.facts.clone(),
+                ..duplicate.clone()
+            });
             applied.effects.insert(0, Effect::PutPerson { row, previous: Some(previous) });
         }
         Ok(())
@@ -254,6 +322,17 @@ fn restore(after: &mut Person, stored: &Person, veil: Veil, today: &PartialDate)
     fill(after, stored);
     let written = after.clone();
     join_lists(after, stored, &written, today);
+}
+
+/// Removes a permanent residence that began before the hidden one from a record, and returns it as a fact.
+fn take_earlier_home(after: &mut Person, stored: &Person) -> Option<Fact> {
+    let since = after.permanent_residence_since?;
+    surely_before(&since, &stored.permanent_residence_since?).then(|| Fact {
+        address: after.permanent_residence.take(),
+        residence_file_no: std::mem::take(&mut after.residence_file_no),
+        household_role: std::mem::take(&mut after.household_role),
+        ..facts::new(FactKind::PermanentResidence, Some(since))
+    })
 }
 
 /// Gives a survivor the duplicate's whereabouts, except for the household and ended stays. Its own values take precedence.
@@ -354,7 +433,11 @@ impl<V: View> View for Veiled<'_, V> {
 
     fn person(&self, uid: u64) -> Result<Option<Arc<PersonRow>>, V::Error> {
         let Some(row) = self.stored.person(uid)? else { return Ok(None) };
-        Ok(Some(match self.veil(&row)? {
+        let (veil, mut row) = (self.veil(&row)?, row);
+        if let Some((_, visible)) = self.veiled_facts(&row, veil)? {
+            Arc::make_mut(&mut row).facts = visible.facts;
+        }
+        Ok(Some(match veil {
             Some(veil) => without_hidden(row, veil),
             None => row,
         }))

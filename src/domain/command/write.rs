@@ -10,9 +10,10 @@ use super::context::{Applied, WriteContext};
 use super::drafts::Drafts;
 use super::veiled::Veiled;
 use super::{
-    Step, Stop, View, adoption, annul, birth, correction, create, credential, death, eid, finish, marriage,
-    merge, numbers, protection, replace, residence, status,
+    Step, Stop, View, adoption, annul, birth, correction, create, credential, death, divorce, eid, finish,
+    legacy, marriage, merge, nationality, numbers, protection, replace, residence, status, trail,
 };
+use crate::level::FACTS;
 use crate::validate;
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
@@ -20,6 +21,7 @@ pub(super) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write)
     let view = Veiled::new(view, stamp.origin.licence, stamp.counters);
     let mut people = Drafts::new(&view, stamp);
     people.sees_warnings = stamp.origin.licence.may_know_why(write);
+    people.kind = trail::kind_of_write(write);
     match validate::frame(write, stamp.counters.level)? {
         Kind::Create(c) => create::create(&mut people, c)?,
         Kind::Update(u) => replace::update(&mut people, u)?,
@@ -33,7 +35,8 @@ pub(super) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write)
         Kind::Eid(e) => eid::change(&mut people, e)?,
         Kind::SetProtection(s) => protection::set(&mut people, s)?,
     }
-    view.settle(finish::finish(people)?).map_err(Stop::View)
+    let source = view.has_met_protection().then(|| people.fact_source());
+    view.settle(finish::finish(people)?, &source.unwrap_or_default()).map_err(Stop::View)
 }
 
 /// Decides on adding a person for an unrestricted writer, like a `CreatePerson` that accepts existing people.
@@ -46,11 +49,17 @@ pub(super) fn add<V: View>(view: &V, stamp: &WriteContext<'_>, person: Person) -
 
 fn event<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Event) -> Step<V> {
     people.source = event.source.as_ref();
+    let is_legacy = people.stamp.counters.level < FACTS;
     match &event.event {
+        Some(Life::Death(d)) if is_legacy => legacy::death(people, d),
+        Some(Life::Marriage(m)) if is_legacy => legacy::marriage(people, m),
+        Some(Life::Divorce(d)) if is_legacy => legacy::divorce(people, d),
+        Some(Life::AnnulDeath(a)) if is_legacy => legacy::annul_death::annul(people, a),
+        Some(Life::AnnulMarriage(a)) if is_legacy => legacy::annul_marriage::annul(people, a),
         Some(Life::Birth(b)) => birth::birth(people, b),
         Some(Life::Death(d)) => death::death(people, d),
         Some(Life::Marriage(m)) => marriage::marriage(people, m),
-        Some(Life::Divorce(d)) => marriage::divorce(people, d),
+        Some(Life::Divorce(d)) => divorce::divorce(people, d),
         Some(Life::Move(m)) => {
             // A person who moves into the writer's province is still registered in another one, so the lookup must find them.
             people.from_anywhere =
@@ -63,6 +72,10 @@ fn event<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Event) -> Step<V> {
         Some(Life::AnnulMarriage(a)) => annul::marriage(people, a),
         Some(Life::AnnulMerge(a)) => annul::merge(people, a),
         Some(Life::RevivePersonalId(r)) => annul::revive(people, r),
+        Some(Life::AnnulFact(a)) => annul::fact(people, a),
+        Some(Life::Recognition(r)) => birth::recognize(people, r),
+        Some(Life::NationalityChange(n)) => nationality::change(people, n),
+        Some(Life::Deregistration(d)) => residence::deregister(people, d),
         None => Stop::rejected(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED),
     }
 }

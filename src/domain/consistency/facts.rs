@@ -13,8 +13,6 @@ pub struct Facts {
     pub(super) born: PartialDate,
     pub(super) is_dead: bool,
     pub(super) marital: MaritalStatus,
-    /// Whether the record has a spouse, linked or stated by a document.
-    pub(super) has_spouse: bool,
     /// The personal id of a spouse whom a document states.
     pub(super) spouse_number: String,
     /// The person's own personal ids, cancelled ones included.
@@ -39,7 +37,6 @@ impl Facts {
             born: person.birth_date.unwrap_or_default(),
             is_dead: person.is_dead(),
             marital: person.marital_status(),
-            has_spouse: spouse.is_some(),
             spouse_number: spouse.map(|spouse| spouse.personal_id.clone()).unwrap_or_default(),
             numbers: active.into_iter().chain(&person.cancelled_personal_ids).cloned().collect(),
             links: links.map(|link: &RelatedPerson| (link.kind(), link.person_uid)).collect(),

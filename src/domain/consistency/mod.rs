@@ -215,9 +215,11 @@ impl Records {
     /// The rule that a person's marriage violates, if any. A spouse stated by personal id is checked like a linked one.
     fn marriage(&self, facts: &Facts) -> Option<Rule> {
         let linked = facts.linked(RelationKind::Spouse);
-        if facts.is_dead && (linked.is_some() || facts.marital == MaritalStatus::Married && facts.has_spouse)
-        {
-            return Some(Rule::Widowed);
+        if facts.is_dead {
+            // A person who died married stays so, but a registered spouse must not.
+            let is_registered =
+                facts.marital == MaritalStatus::Married && self.ids.contains_key(&facts.spouse_number);
+            return (linked.is_some() || is_registered).then_some(Rule::Widowed);
         }
         let uid = linked.or_else(|| self.ids.get(&facts.spouse_number).copied())?;
         let spouse = self.people.get(&uid)?;

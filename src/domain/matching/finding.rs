@@ -72,6 +72,7 @@ impl Finding {
             precision: self.precision.into(),
             note: self.note.as_ref().map(Message::english).unwrap_or_default(),
             localizable: self.note.as_ref().and_then(localizable),
+            on: None,
         }
     }
 }

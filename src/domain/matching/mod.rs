@@ -59,10 +59,11 @@ mod tests;
 use dancu_messages::api;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{
-    Attribute, AttributeVerdict, Claim, MatchStrength, PartialDate, Person, PersonField, Verdict,
+    Attribute, AttributeVerdict, Claim, Fact, MatchStrength, PartialDate, Person, PersonField, Verdict,
 };
 
 use crate::credential::has_forfeited_eid;
+use crate::date;
 use crate::fields::Fields;
 use crate::level::HIGHEST;
 
@@ -104,6 +105,46 @@ pub fn verify_on(
         claims.iter().map(|claim| compare_claim(person, claim, weakest, level, today)).collect();
     names::join_parts(person, claims, &mut findings, weakest);
     claims.iter().zip(findings).map(|(claim, found)| found.verdict_on(claim.attribute)).collect()
+}
+
+/// Whether an attribute can be verified for a date.
+#[doc(hidden)]
+pub fn has_periods(attribute: Attribute) -> bool {
+    use Attribute::{MaritalStatus, Nationality, PermanentResidence, PhysicalStatus, TemporaryResidence};
+    matches!(
+        attribute,
+        MaritalStatus | PhysicalStatus | Nationality | PermanentResidence | TemporaryResidence
+    )
+}
+
+/// Returns the verdict on a claim about a date. `all` has the facts of a person who was `born` then. The other functions report such a claim as UNSUPPORTED.
+#[doc(hidden)]
+pub fn verify_past(
+    (all, born): (&[Fact], Option<PartialDate>),
+    claim: &Claim,
+    weakest: Weakest<'_>,
+    level: u32,
+    today: &PartialDate,
+) -> AttributeVerdict {
+    let (day, attribute) = (claim.on.unwrap_or_default(), claim.attribute());
+    let found = if !has_periods(attribute) {
+        Finding::invalid(api::CLAIM_DATE_ATTRIBUTES.into())
+    } else if date::check(&day).is_err() || day.day == 0 || date::surely_before(today, &day) {
+        Finding::invalid(api::CLAIM_DATE_VALUES.into())
+    } else {
+        let is_born = born.is_none_or(|born| !date::surely_before(&day, &born));
+        let then = crate::facts::record_on(all, held_in(attribute)[0], &day).filter(|_| is_born);
+        let undated = Claim { on: None, ..claim.clone() };
+        let found =
+            compare_claim(then.as_ref().unwrap_or(&Person::default()), &undated, weakest, level, Some(day));
+        match then {
+            None if found.verdict != Verdict::InvalidInput => {
+                Finding::NOT_AVAILABLE.with_note(api::NOTE_DATE_UNDETERMINED)
+            }
+            _ => found,
+        }
+    };
+    AttributeVerdict { on: claim.on, ..found.verdict_on(claim.attribute) }
 }
 
 /// The weakest match strength that a claim on an attribute may require: CANONICAL or weaker.
@@ -164,7 +205,7 @@ fn compare_claim(
     level: u32,
     today: Option<PartialDate>,
 ) -> Finding {
-    let Ok(attribute) = Attribute::try_from(claim.attribute) else {
+    let (Ok(attribute), None) = (Attribute::try_from(claim.attribute), claim.on) else {
         return Finding::of(Verdict::Unsupported);
     };
     finding::required(claim, weakest)

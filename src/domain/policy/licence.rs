@@ -241,9 +241,10 @@ impl Licence {
     }
 
     /// Whether a claim may be verified. A claim on an attribute unknown to this build is permitted, because its verdict
-    /// reveals nothing.
+    /// reveals nothing. A claim about a date needs the history.
     pub fn permits(&self, claim: &Claim) -> bool {
         match Attribute::try_from(claim.attribute) {
+            _ if claim.on.is_some() && !self.reads_history() => false,
             Ok(attribute) if attribute != Attribute::Unspecified => self.weakest(attribute).is_some(),
             _ => true,
         }
@@ -262,6 +263,9 @@ impl Licence {
         let Some(first) = claims.next() else { return Ok(()) };
         if self.permits(first) || claims.any(|claim| self.permits(claim)) {
             return Ok(());
+        }
+        if first.on.is_some() {
+            self.may(Operation::History, at)?;
         }
         let unless = self.unless(|permits| permits.weakest(first.attribute()).is_some());
         let detail = api::DeniedVerifyAll { cause: unless };

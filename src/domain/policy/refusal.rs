@@ -44,14 +44,15 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    CredentialKey, Doubt, ErrorReason, HouseholdRole, PartialDate, Person, PersonField as F, PersonKey,
-    Rejection, ResidenceKind, Write, WriteOutcome,
+    CredentialKey, Doubt, ErrorReason, Event, HouseholdRole, PartialDate, Person, PersonField as F,
+    PersonKey, Rejection, ResidenceKind, Write, WriteOutcome,
 };
 use prost::Message;
 
 use super::Licence;
 use super::rejection_fields::rejection_fields;
 use super::writes::added;
+use crate::credential::is_certificate;
 use crate::validate;
 
 /// The lookups whose results anyone who may send a write is allowed to learn.
@@ -369,46 +370,73 @@ pub fn named(write: &Write) -> Vec<(String, PersonKey)> {
         Some(Kind::Eid(it)) => vec![("key", it.key.clone())],
         Some(Kind::Credential(it)) => match &it.change {
             None | Some(Change::Issue(_)) => vec![("key", it.key.clone())],
+            Some(Change::Update(paper)) if it.key.is_some() && is_certificate(paper.r#type()) => {
+                vec![("holder", it.key.clone())]
+            }
+            Some(Change::Status(status))
+                if it.key.is_some() && status.credential.iter().any(|it| is_certificate(it.r#type())) =>
+            {
+                vec![("holder", it.key.clone())]
+            }
             Some(Change::Update(paper)) => vec![("update", held(paper.r#type, &paper.number))],
             Some(Change::Status(status)) => {
                 let paper = status.credential.clone().unwrap_or_default();
                 vec![("status.credential", held(paper.r#type, &paper.number))]
             }
         },
-        Some(Kind::Event(event)) => match &event.event {
-            None => Vec::new(),
-            Some(Life::Birth(it)) => {
-                vec![("birth.mother", it.mother.clone()), ("birth.father", it.father.clone())]
-            }
-            Some(Life::Death(it)) => vec![("death.person", it.person.clone())],
-            Some(Life::Marriage(it)) => {
-                vec![("marriage.one", it.one.clone()), ("marriage.other", it.other.clone())]
-            }
-            Some(Life::Divorce(it)) => {
-                vec![("divorce.one", it.one.clone()), ("divorce.other", it.other.clone())]
-            }
-            Some(Life::Move(it)) => {
-                let mover = |(i, mover): (usize, &dancu_proto::registry::Mover)| {
-                    Some((format!("move.movers[{i}].person"), mover.person.clone()?))
-                };
-                return it.movers.iter().enumerate().filter_map(mover).collect();
-            }
-            Some(Life::Correction(it)) => vec![("correction.person", it.person.clone())],
-            Some(Life::Adoption(it)) => vec![
-                ("adoption.child", it.child.clone()),
-                ("adoption.mother", it.mother.clone()),
-                ("adoption.father", it.father.clone()),
-            ],
-            Some(Life::AnnulDeath(it)) => vec![("annul_death.person", it.person.clone())],
-            Some(Life::AnnulMarriage(it)) => {
-                vec![("annul_marriage.one", it.one.clone()), ("annul_marriage.other", it.other.clone())]
-            }
-            Some(Life::AnnulMerge(it)) => vec![("annul_merge.duplicate", it.duplicate.clone())],
-            Some(Life::RevivePersonalId(it)) => {
-                vec![("revive_personal_id.personal_id", number(&it.personal_id))]
-            }
-        },
+        Some(Kind::Event(event)) => return named_in_event(event),
     };
+    given(keys)
+}
+
+fn named_in_event(event: &Event) -> Vec<(String, PersonKey)> {
+    let keys = match &event.event {
+        None => Vec::new(),
+        Some(Life::Birth(it)) => {
+            vec![("birth.mother", it.mother.clone()), ("birth.father", it.father.clone())]
+        }
+        Some(Life::Death(it)) => vec![("death.person", it.person.clone())],
+        Some(Life::Marriage(it)) => {
+            vec![("marriage.one", it.one.clone()), ("marriage.other", it.other.clone())]
+        }
+        Some(Life::Divorce(it)) => {
+            vec![("divorce.one", it.one.clone()), ("divorce.other", it.other.clone())]
+        }
+        Some(Life::Move(it)) => {
+            let mover = |(i, mover): (usize, &dancu_proto::registry::Mover)| {
+                Some((format!("move.movers[{i}].person"), mover.person.clone()?))
+            };
+            return it.movers.iter().enumerate().filter_map(mover).collect();
+        }
+        Some(Life::Correction(it)) => vec![("correction.person", it.person.clone())],
+        Some(Life::Adoption(it)) => vec![
+            ("adoption.child", it.child.clone()),
+            ("adoption.mother", it.mother.clone()),
+            ("adoption.father", it.father.clone()),
+        ],
+        Some(Life::AnnulDeath(it)) => vec![("annul_death.person", it.person.clone())],
+        Some(Life::AnnulMarriage(it)) => {
+            vec![("annul_marriage.one", it.one.clone()), ("annul_marriage.other", it.other.clone())]
+        }
+        Some(Life::AnnulMerge(it)) => vec![("annul_merge.duplicate", it.duplicate.clone())],
+        Some(Life::AnnulFact(it)) => {
+            vec![("annul_fact.person", it.person.clone()), ("annul_fact.relative", it.relative.clone())]
+        }
+        Some(Life::Recognition(it)) => vec![
+            ("recognition.child", it.child.clone()),
+            ("recognition.mother", it.mother.clone()),
+            ("recognition.father", it.father.clone()),
+        ],
+        Some(Life::NationalityChange(it)) => vec![("nationality_change.person", it.person.clone())],
+        Some(Life::Deregistration(it)) => vec![("deregistration.person", it.person.clone())],
+        Some(Life::RevivePersonalId(it)) => {
+            vec![("revive_personal_id.personal_id", Some(Key::PersonalId(it.personal_id.clone()).into()))]
+        }
+    };
+    given(keys)
+}
+
+fn given(keys: Vec<(&str, Option<PersonKey>)>) -> Vec<(String, PersonKey)> {
     keys.into_iter().filter_map(|(field, key)| Some((field.to_owned(), key?))).collect()
 }
 
@@ -445,6 +473,8 @@ fn numbers(write: &Write) -> Vec<(String, PersonKey)> {
         papers.push(("issue.number".to_owned(), paper));
     }
     all.retain(|(_, key)| !matches!(&key.key, Some(Key::PersonalId(number)) if number.is_empty()));
+    // Another holder of the number need not be a reason to reject a certificate.
+    papers.retain(|(_, paper)| !is_certificate(paper.r#type()));
     all.extend(papers.into_iter().map(|(field, paper)| {
         let paper = CredentialKey { r#type: paper.r#type, number: paper.number.clone() };
         (field, Key::Credential(paper).into())
@@ -478,6 +508,9 @@ fn days(write: &Write) -> Vec<(&'static str, Option<&PartialDate>)> {
             Some(Life::Move(it)) if it.kind() == ResidenceKind::Permanent => {
                 vec![("move.since", it.since.as_ref())]
             }
+            Some(Life::Recognition(it)) => vec![("recognition.on", it.on.as_ref())],
+            Some(Life::NationalityChange(it)) => vec![("nationality_change.on", it.on.as_ref())],
+            Some(Life::Deregistration(it)) => vec![("deregistration.on", it.on.as_ref())],
             Some(Life::Correction(it)) => vec![("correction.birth_date", it.birth_date.as_ref())],
             _ => Vec::new(),
         },

@@ -7,7 +7,9 @@ use std::sync::LazyLock;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
-use dancu_proto::registry::{ChangeCredential, Event, Person, PersonField as F, ResidenceKind, Write};
+use dancu_proto::registry::{
+    ChangeCredential, Event, FactKind, Person, PersonField as F, ResidenceKind, Write,
+};
 
 use crate::credential::carries_personal_id;
 use crate::fields;
@@ -94,6 +96,17 @@ fn issues_identity_card(change: &ChangeCredential) -> bool {
     matches!(&change.change, Some(Change::Issue(card)) if carries_personal_id(card.r#type()))
 }
 
+/// The fields on which a rejection of a move can depend. Only its annulment reads the first, and only a dated move the second too.
+const MOVE_FIELDS: &[F] = &[
+    F::Relations,
+    F::BirthDate,
+    F::PhysicalStatus,
+    F::PermanentResidence,
+    F::TemporaryResidences,
+    F::ResidenceFileNo,
+    F::HouseholdRole,
+];
+
 /// The fields on which a rejection of this event can depend.
 fn event_rejection_fields(event: &Event) -> &'static [F] {
     match &event.event {
@@ -119,22 +132,21 @@ fn event_rejection_fields(event: &Event) -> &'static [F] {
         Some(Life::Divorce(_)) => {
             &[F::BirthName, F::PhysicalStatus, F::Relations, F::ResidenceFileNo, F::MaritalStatus]
         }
-        Some(Life::Move(it)) if it.kind() == ResidenceKind::Permanent && it.since.is_some() => &[
-            F::BirthDate,
-            F::PhysicalStatus,
-            F::PermanentResidence,
-            F::TemporaryResidences,
-            F::ResidenceFileNo,
-            F::HouseholdRole,
-        ],
-        Some(Life::Move(_)) => &[
-            F::PhysicalStatus,
-            F::PermanentResidence,
-            F::TemporaryResidences,
-            F::ResidenceFileNo,
-            F::HouseholdRole,
-        ],
-        Some(Life::Adoption(_)) => &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations],
+        Some(Life::Move(it)) if it.kind() == ResidenceKind::Permanent && it.since.is_some() => {
+            &MOVE_FIELDS[1..]
+        }
+        Some(Life::Move(_)) => &MOVE_FIELDS[2..],
+        Some(Life::NationalityChange(_)) => &[F::BirthDate, F::PhysicalStatus, F::Nationalities],
+        Some(Life::Deregistration(_)) => {
+            &[F::BirthDate, F::PhysicalStatus, F::PermanentResidence, F::ResidenceFileNo, F::HouseholdRole]
+        }
+        Some(Life::AnnulFact(it)) => match it.kind() {
+            FactKind::PermanentResidence | FactKind::TemporaryResidence => MOVE_FIELDS,
+            _ => FIELDS_READ_BY_RULES,
+        },
+        Some(Life::Adoption(_) | Life::Recognition(_)) => {
+            &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations]
+        }
         Some(Life::Birth(_)) => &[
             F::BirthName,
             F::BirthDate,

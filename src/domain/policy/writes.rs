@@ -5,7 +5,7 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
-use dancu_proto::registry::{ErrorReason, Operation, Person, Rejection, Write};
+use dancu_proto::registry::{ErrorReason, Event, FactKind, Operation, Person, PersonField, Rejection, Write};
 
 use super::Licence;
 use super::refusal::named;
@@ -33,6 +33,17 @@ pub fn needs_of(write: &Write) -> Option<Operation> {
             Life::Adoption(_) => Operation::Adoption,
             Life::AnnulMerge(_) => Operation::Merge,
             Life::RevivePersonalId(_) => Operation::PersonalId,
+            Life::Recognition(_) => Operation::Adoption,
+            Life::NationalityChange(_) => Operation::Patch,
+            Life::Deregistration(_) => Operation::Move,
+            Life::AnnulFact(annul) => match annul.kind() {
+                FactKind::Marriage => Operation::Marriage,
+                FactKind::Parentage => Operation::Adoption,
+                FactKind::PermanentResidence | FactKind::TemporaryResidence => Operation::Move,
+                FactKind::Death | FactKind::Missing => Operation::Death,
+                FactKind::Nationality | FactKind::MaritalStatus => Operation::Patch,
+                FactKind::Unspecified => return None,
+            },
         },
     })
 }
@@ -86,12 +97,34 @@ impl Licence {
                 self.may_change(paper.r#type, &joined(at, "annul_death.reinstate"))?;
             }
         }
+        if let Some(Kind::Event(event)) = &write.write {
+            self.may_change_facts(event, at)?;
+        }
         if let Some(Kind::Patch(patch)) = &write.write {
             for path in patch.update_mask.iter().flat_map(|mask| &mask.paths) {
                 self.may_patch(path, &joined(at, "patch.update_mask"))?;
             }
         }
         Ok(())
+    }
+
+    /// Checks what an event needs besides its operation: the field that a patch would write, and the history to number a fact.
+    fn may_change_facts(&self, event: &Event, at: &str) -> Result<(), Rejection> {
+        let kind = match &event.event {
+            Some(Life::NationalityChange(_)) => FactKind::Nationality,
+            Some(Life::AnnulFact(annul)) => {
+                if annul.number != 0 {
+                    self.may(Operation::History, &joined(at, "annul_fact.number"))?;
+                }
+                annul.kind()
+            }
+            _ => return Ok(()),
+        };
+        match kind {
+            FactKind::Nationality => self.may_write(&[PersonField::Nationalities], at),
+            FactKind::MaritalStatus => self.may_write(&[PersonField::MaritalStatus], at),
+            _ => Ok(()),
+        }
     }
 
     /// Checks that the field of a path in an update mask may be written.

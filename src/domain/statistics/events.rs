@@ -11,9 +11,9 @@ use std::sync::Arc;
 use dancu_proto::registry::{PersonField, PopulationEvent, StatisticsCount};
 use dancu_proto::store::PersonRow;
 
-use super::Month;
 use super::ledger::{Ledger, Step, steps};
 use super::table::{Cell, Figures, Grouping, Table};
+use super::{Month, facts};
 use crate::feed::PersonChange;
 
 /// The fields of a record whose changes are counted.
@@ -53,7 +53,9 @@ impl Events {
             before = row.person.as_ref();
         }
         let recorded = Month::of_change(change.after.written_at_ms);
-        for (cell, people) in ledger.apply(before, &change.after) {
+        for (cell, people) in
+            ledger.apply(before, &change.after).into_iter().chain(facts::differences(change))
+        {
             if cell.month.is_some_and(|month| recorded.since(month) <= REVISED_FOR_MONTHS) {
                 *self.0.entry(cell).or_default() += people;
             }

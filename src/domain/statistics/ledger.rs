@@ -1,20 +1,22 @@
-//! Derives one person's events from the versions of their record.
+//! Derives births and deaths from the versions of a record, and the marriages and moves that have no recorded fact.
 //!
-//! The registry stores versions, not events, so an event is recognized by the difference between two versions ([`steps`]). A
-//! later version can correct the event's date or annul it. The event must then leave the cell in which it was counted, although
-//! the person may have moved since. A [`Ledger`] finds that cell by replaying the record's history.
+//! An event is recognized by the difference between two versions ([`steps`]). A later version can correct the event's date or annul
+//! it. The event must then leave the cell in which it was counted, although the person may have moved since. A [`Ledger`] finds that
+//! cell by replaying the record's history.
 //!
 //! An event never counts in a month after the one in which it was first recorded. The counts of a month therefore depend only on
 //! versions written since that month began, and are the same whether or not older history has been compacted.
 
 use dancu_proto::registry::{
-    AnnulledKind, Gender, PartialDate, Person, PersonStatus, PopulationEvent, RelatedPerson, RelationKind,
+    AnnulledKind, EndCause, FactKind, FactSource, Gender, PartialDate, Person, PersonStatus, PopulationEvent,
+    RelatedPerson, RelationKind,
 };
 use dancu_proto::store::PersonRow;
 
 use super::Month;
 use super::population::{is_in_use, known};
 use super::table::Cell;
+use crate::facts;
 use crate::units::Territory;
 
 /// A birth date without a month counts only if the record is added within this many months of the start of the birth year.
@@ -45,13 +47,44 @@ pub(super) fn steps(before: Option<&Person>, row: &PersonRow) -> Vec<(Population
         (Some(_), None) => Some(Step::Annul),
         _ => None,
     };
+    let (marriage, moved) =
+        (marriage_step(before, after, row), before.and_then(|before| move_step(before, after)));
     let all = [
         (PopulationEvent::Birth, step(birth)),
         (PopulationEvent::Death, step(death)),
-        (PopulationEvent::Marriage, marriage_step(before, after, row)),
-        (PopulationEvent::Move, before.and_then(|before| move_step(before, after))),
+        (PopulationEvent::Marriage, without_recorded_facts(marriage, FactKind::Marriage, row)),
+        (PopulationEvent::Move, without_recorded_facts(moved, FactKind::PermanentResidence, row)),
     ];
     all.into_iter().filter_map(|(event, step)| Some((event, step?))).collect()
+}
+
+/// Limits a step to what concerns an opening fact, in a row that stores facts of this kind. `facts.rs` counts the others.
+fn without_recorded_facts(step: Option<Step>, kind: FactKind, row: &PersonRow) -> Option<Step> {
+    let Some(after) = row.person.as_ref().filter(|_| row.facts.iter().any(|fact| fact.kind() == kind)) else {
+        return step;
+    };
+    let is_now =
+        |source: &Option<FactSource>| source.as_ref().is_some_and(|it| it.revision == after.record_revision);
+    let Some(opening) = row.facts.iter().find(|fact| fact.kind() == kind && facts::revision(fact) == 0)
+    else {
+        return step.filter(|step| matches!(step, Step::AnnulRevision(_)));
+    };
+    let is_replaced =
+        opening.ends.iter().any(|end| end.cause() == EndCause::Replaced && is_now(&end.recorded));
+    let is_last = facts::last(&row.facts, kind).is_some_and(|last| row.facts[last].number == opening.number);
+    match step {
+        _ if is_now(&opening.annulled) || is_replaced => Some(Step::Annul),
+        Some(Step::Redate(_)) if is_now(&opening.corrected) => step,
+        Some(Step::AnnulRevision(_)) => step,
+        // A merge takes the record out of the counts, and its annulment brings it back.
+        _ if is_last
+            && (is_merged(after)
+                || row.annuls.as_ref().is_some_and(|it| it.kind() == AnnulledKind::Merge)) =>
+        {
+            step
+        }
+        _ => None,
+    }
 }
 
 /// A mistaken birth is corrected by deactivating the record, so only a record in use has a birth.

@@ -61,7 +61,8 @@
 //! |---|---|
 //! | `month.rs` | months, and their start times in Viet Nam |
 //! | `population.rs` | counts people |
-//! | `ledger.rs` | derives a person's events from the versions of their record |
+//! | `facts.rs` | derives marriages and moves from a person's facts |
+//! | `ledger.rs` | derives the other events from the versions of their record |
 //! | `events.rs` | counts events |
 //! | `table.rs` | groups the counts, and rounds or suppresses them |
 //!
@@ -73,6 +74,7 @@
 #[cfg(test)]
 mod event_tests;
 mod events;
+mod facts;
 mod ledger;
 mod month;
 mod population;

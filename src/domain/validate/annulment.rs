@@ -2,8 +2,8 @@
 
 use dancu_messages::api;
 use dancu_proto::registry::{
-    AnnulDeath, AnnulMarriage, AnnulMerge, ErrorReason, Grounds, HouseholdReturn, HouseholdRole,
-    RevivePersonalId,
+    AnnulDeath, AnnulFact, AnnulMarriage, AnnulMerge, ErrorReason, FactKind, Grounds, HouseholdReturn,
+    HouseholdRole, RevivePersonalId,
 };
 
 use super::parts::optional_key;
@@ -42,7 +42,26 @@ pub(super) fn revival(revive: &RevivePersonalId) -> Checked {
     grounds(revive.grounds.as_ref(), "revive_personal_id")
 }
 
-fn grounds(given: Option<&Grounds>, event: &str) -> Checked {
+pub(super) fn fact(annul: &AnnulFact, level: u32) -> Checked {
+    key_in(annul.person.as_ref(), "annul_fact.person", level)?;
+    optional_key(annul.relative.as_ref(), "annul_fact.relative", level)?;
+    let invalid = |field, detail| refuse(ErrorReason::FieldInvalid, &at("annul_fact", field), detail);
+    match annul.kind() {
+        FactKind::Unspecified => return invalid("kind", api::ANNUL_FACT_KIND_REQUIRED),
+        FactKind::Marriage => {}
+        _ if annul.divorce => return invalid("divorce", api::ANNUL_FACT_DIVORCE_ONLY_MARRIAGE),
+        FactKind::Parentage if annul.relative.is_none() && annul.number == 0 => {
+            return invalid("relative", api::ANNUL_FACT_RELATIVE_REQUIRED);
+        }
+        FactKind::Parentage => {}
+        _ if annul.relative.is_some() => return invalid("relative", api::ANNUL_FACT_NO_RELATIVE),
+        _ => {}
+    }
+    grounds(annul.grounds.as_ref(), "annul_fact")?;
+    household(annul.household.as_ref(), "annul_fact")
+}
+
+pub(super) fn grounds(given: Option<&Grounds>, event: &str) -> Checked {
     let field = at(event, "grounds");
     let Some(given) = given else {
         return refuse(ErrorReason::FieldInvalid, &field, api::ANNUL_GROUNDS_REQUIRED);

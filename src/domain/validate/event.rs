@@ -5,16 +5,16 @@
 use dancu_messages::{Text, api};
 use dancu_proto::registry::event::Event as Kind;
 use dancu_proto::registry::{
-    Adoption, Birth, Correction, Death, Divorce, ErrorReason, Event, Gender, HouseholdRole, Marriage, Move,
-    RelatedPerson, RelationKind, ResidenceKind,
+    Adoption, Birth, Correction, Death, Deregistration, Divorce, ErrorReason, Event, Gender, HouseholdRole,
+    Marriage, Move, NationalityChange, Recognition, RelatedPerson, RelationKind, ResidenceKind,
 };
 
 use super::parts::{new_personal_id, new_record, optional_key, required_date};
-use super::person::related_person_in;
+use super::person::{nationalities, related_person_in};
 use super::request::key_in;
-use super::{Checked, address, annulment, as_reason, one_to, period, provenance, refuse};
+use super::{Checked, NATIONALITIES, address, annulment, as_reason, one_to, period, provenance, refuse};
 use crate::date;
-use crate::level::STANDING;
+use crate::level::{FACTS, STANDING, needs_facts};
 
 /// The maximum number of people in one move.
 pub const MOVERS: usize = 32;
@@ -22,6 +22,9 @@ pub const MOVERS: usize = 32;
 /// Checks an event, except for the record of a child in it. `level` is the cluster version.
 pub(super) fn event(event: &Event, level: u32) -> Checked {
     match &event.event {
+        _ if level < FACTS && needs_facts(event) => {
+            refuse(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED)
+        }
         None => refuse(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED),
         Some(Kind::Birth(b)) => birth(b, level),
         Some(Kind::Death(d)) => death(d, level),
@@ -34,6 +37,10 @@ pub(super) fn event(event: &Event, level: u32) -> Checked {
         Some(Kind::AnnulMarriage(a)) => annulment::marriage(a, level),
         Some(Kind::AnnulMerge(a)) => annulment::merge(a, level),
         Some(Kind::RevivePersonalId(r)) => annulment::revival(r),
+        Some(Kind::AnnulFact(a)) => annulment::fact(a, level),
+        Some(Kind::Recognition(r)) => recognition(r, level),
+        Some(Kind::NationalityChange(n)) => nationality_change(n, level),
+        Some(Kind::Deregistration(d)) => deregistration(d, level),
     }?;
     event.source.as_ref().map_or(Ok(()), |source| provenance(source, "source"))
 }
@@ -153,4 +160,28 @@ fn adoption(adoption: &Adoption, level: u32) -> Checked {
         return refuse(ErrorReason::FieldInvalid, "adoption.mother", api::ADOPTION_PARENT_REQUIRED);
     }
     Ok(())
+}
+
+fn recognition(recognition: &Recognition, level: u32) -> Checked {
+    key_in(recognition.child.as_ref(), "recognition.child", level)?;
+    optional_key(recognition.mother.as_ref(), "recognition.mother", level)?;
+    optional_key(recognition.father.as_ref(), "recognition.father", level)?;
+    if recognition.mother.is_none() && recognition.father.is_none() {
+        return refuse(ErrorReason::FieldInvalid, "recognition.father", api::RECOGNITION_PARENT_REQUIRED);
+    }
+    required_date(recognition.on.as_ref(), "recognition.on").map(drop)
+}
+
+fn nationality_change(change: &NationalityChange, level: u32) -> Checked {
+    const LIST: &str = "nationality_change.nationalities";
+    key_in(change.person.as_ref(), "nationality_change.person", level)?;
+    one_to(change.nationalities.len(), NATIONALITIES, LIST)?;
+    nationalities(&change.nationalities, LIST, level)?;
+    required_date(change.on.as_ref(), "nationality_change.on").map(drop)
+}
+
+fn deregistration(event: &Deregistration, level: u32) -> Checked {
+    key_in(event.person.as_ref(), "deregistration.person", level)?;
+    required_date(event.on.as_ref(), "deregistration.on")?;
+    annulment::grounds(event.grounds.as_ref(), "deregistration")
 }

@@ -109,7 +109,7 @@ pub const TOKEN_CHARS: usize = 100;
 /// Maximum characters in a request id.
 pub const REQUEST_ID_CHARS: usize = 40;
 /// Maximum plausibility warnings that one request context may confirm.
-pub const CONFIRMED: usize = 32;
+pub const CONFIRMED: usize = 64;
 /// Maximum characters in an import's request id, to which the chunk number is appended.
 pub const IMPORT_ID_CHARS: usize = 28;
 /// Maximum items in one request: the writes of a batch, the people of a chunk, keys, or subjects.

@@ -15,7 +15,7 @@ use dancu_proto::registry::{
 use prost::Message;
 
 use super::event::event;
-use super::parts::{new_personal_id, new_record, required_date};
+use super::parts::{new_personal_id, new_record, optional_key, required_date};
 use super::person::{credential_in, credential_key_in};
 use super::request::key_in;
 use super::{
@@ -24,7 +24,7 @@ use super::{
 };
 use crate::command::patch::is_path;
 use crate::fields::RESIDENCE_SINCE;
-use crate::level::{HIGHEST, STANDING};
+use crate::level::{FACTS, HIGHEST, STANDING};
 use crate::text;
 
 /// A complete write of any kind.
@@ -98,6 +98,9 @@ fn assign(assign: &AssignPersonalId, level: u32) -> Checked {
 }
 
 fn change_credential(change: &ChangeCredential, level: u32) -> Checked {
+    if level >= FACTS {
+        optional_key(change.key.as_ref(), "key", level)?;
+    }
     match &change.change {
         None => refuse(ErrorReason::FieldInvalid, "change", api::CREDENTIAL_CHANGE_VALUES),
         Some(Change::Issue(issue)) => {

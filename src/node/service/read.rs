@@ -196,6 +196,10 @@ impl LicensedView {
 
     /// The view reduced to what the verdicts on these claims depend on.
     pub fn for_claims<'a>(mut self, claims: impl Iterator<Item = &'a Claim> + Clone) -> Self {
+        if claims.clone().any(|claim| claim.on.is_some()) {
+            // The whole row is needed for its facts.
+            return self;
+        }
         if !claims.clone().any(matching::compares_address_detail) {
             self.state = self.state.accepting_summaries();
         }
@@ -328,7 +332,11 @@ impl LicensedView {
         self.visible_holders(alias)
     }
 
-    fn visible_holders(&self, alias: &Alias) -> Result<Vec<Person>, Status> {
+    /// [`LicensedView::holders`] for the holders of a number, which a caller without the history gets as they are now.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn visible_holders(&self, alias: &Alias) -> Result<Vec<Person>, Status> {
         let rows = self.records().holders(alias, usize::MAX).map_err(|error| self.failed(&error))?;
         let mut persons = Vec::with_capacity(rows.len());
         for person in rows.into_iter().filter_map(|row| row.person) {
@@ -514,10 +522,13 @@ impl LicensedView {
             Resolved::NotFound => Err(self.person_not_found(field)),
             // The key is not ambiguous to this agency if only one of the matches lives in its provinces.
             Resolved::Ambiguous if self.licence.is_of_provinces() => {
-                let Some(Key::OldIdNumber(number)) = &key.key else {
-                    return Ok(Err(self.person_not_found(field)));
+                let alias = match &key.key {
+                    Some(Key::OldIdNumber(number)) => Alias::OldId(number.clone()),
+                    Some(Key::Credential(it)) => {
+                        Alias::Credential { kind: it.r#type, number: it.number.clone() }
+                    }
+                    _ => return Ok(Err(self.person_not_found(field))),
                 };
-                let alias = Alias::OldId(number.clone());
                 let mut near = self.visible_holders(&alias)?;
                 match near.len() {
                     0 => Err(self.person_not_found(field)),
@@ -527,10 +538,10 @@ impl LicensedView {
                         let merged_from = merged_from.map_err(|error| self.failed(&error))?;
                         self.found(person, KeyResolution { merged_from, ..KeyResolution::default() }, field)?
                     }
-                    _ => Err(ambiguous(field)),
+                    _ => Err(ambiguous(key, field)),
                 }
             }
-            Resolved::Ambiguous => Err(ambiguous(field)),
+            Resolved::Ambiguous => Err(ambiguous(key, field)),
         })
     }
 }
@@ -589,8 +600,13 @@ impl Sight for LicensedView {
     }
 }
 
-fn ambiguous(field: &str) -> Rejection {
-    reject(ErrorReason::AmbiguousKey, field, api::READ_OLD_ID_AMBIGUOUS)
+fn ambiguous(key: &PersonKey, field: &str) -> Rejection {
+    let is_document = matches!(key.key, Some(Key::Credential(_)));
+    reject(
+        ErrorReason::AmbiguousKey,
+        field,
+        if is_document { api::CREDENTIAL_SEVERAL_HOLDERS } else { api::READ_OLD_ID_AMBIGUOUS },
+    )
 }
 
 /// Computes the permissions of the context's agency from the policies in a view.

@@ -21,7 +21,7 @@ fn each_kind_of_field_has_a_form() {
         attribute: Attribute::Gender.into(),
         value: Some(claim::Value::Gender(Gender::Female.into())),
         required_strength: 1,
-        weakest_permitted: false,
+        ..Claim::default()
     };
     assert_round_trip(&claim, r#"{"attribute":"gender","gender":"female","required_strength":"exact"}"#);
     let patch = PatchPerson {

@@ -72,6 +72,7 @@ pub fn claimed(claim: &Claim) -> Value {
     if claim.weakest_permitted {
         all.insert("weakest_permitted".to_owned(), json!(true));
     }
+    all.extend(claim.on.map(|on| ("on".to_owned(), json!(on))));
     Value::Object(all)
 }
 

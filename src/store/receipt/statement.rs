@@ -23,7 +23,7 @@ pub const ID_CANCELLED: &str = "id_cancelled";
 /// The caveat that a document served only to find a person. The document may be expired or revoked.
 pub const DOCUMENT_NOT_CHECKED: &str = "document_not_checked";
 
-/// The caveat that a document or an age was checked for another date than that of the receipt. The holder can withhold that date.
+/// The caveat that a document, an age or another claim was checked for another date than that of the receipt. The holder can withhold that date.
 pub const OTHER_DATE: &str = "other_date";
 
 /// The caveat that the request read an earlier state of the registry. The record may have changed before the receipt was issued.
@@ -54,11 +54,11 @@ pub struct Statement<'a> {
 impl Statement<'_> {
     /// All limits of the result, for a receipt that is issued `today`.
     pub fn caveats_on(&self, today: PartialDate) -> Vec<String> {
-        let ages = self.claims.iter().filter_map(|claim| match &claim.value {
+        let dates = self.claims.iter().filter_map(|claim| match &claim.value {
             Some(Claimed::Age(age)) => age.on,
-            _ => None,
+            _ => claim.on,
         });
-        let other_date = ages.chain(self.on).any(|on| on != today).then(|| OTHER_DATE.to_owned());
+        let other_date = dates.chain(self.on).any(|on| on != today).then(|| OTHER_DATE.to_owned());
         let is_past = self.meta.is_some_and(|meta| meta.consistency_served() == Consistency::AsOf);
         self.caveats.iter().cloned().chain(other_date).chain(is_past.then(|| PAST_STATE.to_owned())).collect()
     }
@@ -152,12 +152,15 @@ fn credential<'a>(
         result: word(response.verdict()),
         on: request.on,
         caveats: caveats(is_cancelled(response.resolution.as_ref()), false),
-        values: vec![
+        values: [
             named("on", request.on),
             named("issued_on", request.issued_on),
             named("expires_on", response.expires_on),
             named("credential_class", &response.credential_class),
-        ],
+        ]
+        .into_iter()
+        .chain(request.holder.as_ref().map(|holder| named("holder", holder)))
+        .collect(),
         ..Statement::default()
     }
 }

@@ -1,6 +1,8 @@
 //! Describes the audit records of applied writes, and which writes a search covers.
 
-use dancu_proto::registry::{AccessRecord, AppliedWrite, LogCoverage, ProtectionKind, WriteKind};
+use dancu_proto::registry::{
+    AccessRecord, AppliedWrite, LogCoverage, ProtectionKind, WriteAction, WriteKind,
+};
 use dancu_proto::{WRITE_LOG, WRITE_LOG_NAME};
 
 use crate::language::{Text, localize, tr};
@@ -34,7 +36,7 @@ pub(super) fn what(record: &AccessRecord, uid: u64) -> Option<String> {
 }
 
 fn one(applied: &AppliedWrite) -> String {
-    let kind = tr(kind_name(applied.kind()));
+    let kind = tr(action_name(applied.action()).unwrap_or_else(|| kind_name(applied.kind())));
     let kind = match applied.protection() {
         ProtectionKind::Unspecified => kind.to_owned(),
         ProtectionKind::Whereabouts => localize(m::WriteOfWhereabouts { kind }),
@@ -56,7 +58,23 @@ fn one(applied: &AppliedWrite) -> String {
     }
 }
 
-fn kind_name(kind: WriteKind) -> Text {
+fn action_name(action: WriteAction) -> Option<Text> {
+    Some(match action {
+        WriteAction::Deactivate => m::WRITE_ACTION_DEACTIVATE,
+        WriteAction::Reactivate => m::WRITE_ACTION_REACTIVATE,
+        WriteAction::Issue => m::WRITE_ACTION_ISSUE,
+        WriteAction::Update => m::WRITE_ACTION_UPDATE,
+        WriteAction::Suspend => m::WRITE_ACTION_SUSPEND,
+        WriteAction::Unsuspend => m::WRITE_ACTION_UNSUSPEND,
+        WriteAction::Revoke => m::WRITE_ACTION_REVOKE,
+        WriteAction::Lock => m::WRITE_ACTION_LOCK,
+        WriteAction::Unlock => m::WRITE_ACTION_UNLOCK,
+        WriteAction::DeclareMissing => m::WRITE_ACTION_DECLARE_MISSING,
+        WriteAction::Unspecified => return None,
+    })
+}
+
+pub(crate) fn kind_name(kind: WriteKind) -> Text {
     match kind {
         WriteKind::Create => m::WRITE_KIND_CREATE,
         WriteKind::Update => m::WRITE_KIND_UPDATE,
@@ -81,6 +99,10 @@ fn kind_name(kind: WriteKind) -> Text {
         WriteKind::OrderProtection => m::WRITE_KIND_ORDER_PROTECTION,
         WriteKind::ShortenProtection => m::WRITE_KIND_SHORTEN_PROTECTION,
         WriteKind::LiftProtection => m::WRITE_KIND_LIFT_PROTECTION,
+        WriteKind::AnnulFact => m::WRITE_KIND_ANNUL_FACT,
+        WriteKind::Recognition => m::WRITE_KIND_RECOGNITION,
+        WriteKind::NationalityChange => m::WRITE_KIND_NATIONALITY_CHANGE,
+        WriteKind::Deregistration => m::WRITE_KIND_DEREGISTRATION,
         WriteKind::Unspecified => m::WRITE_KIND_UNSPECIFIED,
     }
 }
@@ -121,7 +143,7 @@ mod tests {
                 fields: vec![field.into()],
                 revision,
                 indirect,
-                protection: 0,
+                ..AppliedWrite::default()
             };
             AccessedPerson { uid, write: Some(write), ..AccessedPerson::default() }
         };

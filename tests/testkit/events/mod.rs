@@ -62,7 +62,7 @@ impl Events {
     /// The plausibility warnings to confirm with each event. The model ignores plausibility, so this covers all that can block a
     /// write. The later ones are only notices, and earlier releases accept at most 16 confirmations.
     pub fn confirmed() -> Vec<i32> {
-        (1..=Doubt::FormerUnit as i32).collect()
+        (1..=Doubt::FormerUnit as i32).chain([Doubt::UnendedMarriage.into()]).collect()
     }
 
     /// The model after all events drawn so far.
@@ -75,7 +75,10 @@ impl Iterator for Events {
     type Item = PredictedEvent;
 
     fn next(&mut self) -> Option<PredictedEvent> {
-        let write = self.choose();
+        let mut write = self.choose();
+        while rules::depends_on_facts(&self.world, &write) {
+            write = self.choose();
+        }
         let outcome = self.world.apply(&write);
         Some(PredictedEvent { write, outcome })
     }

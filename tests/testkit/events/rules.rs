@@ -39,7 +39,10 @@ pub(super) fn decide(world: &World, write: &Write) -> Option<(u64, BTreeMap<u64,
             Life::AnnulDeath(_)
             | Life::AnnulMarriage(_)
             | Life::AnnulMerge(_)
+            | Life::AnnulFact(_)
             | Life::RevivePersonalId(_) => None,
+            // Never generated: earlier cluster versions do not know them.
+            Life::Recognition(_) | Life::NationalityChange(_) | Life::Deregistration(_) => None,
         },
         Kind::SetStatus(s) => {
             let uid = d.find(s.key.as_ref())?;
@@ -64,6 +67,56 @@ pub(super) fn decide(world: &World, write: &Write) -> Option<(u64, BTreeMap<u64,
         _ => None,
     }?;
     drafts.finish()
+}
+
+/// Whether the outcome of a write may differ between cluster versions with and without facts. The model describes what both have in
+/// common, because it is also run against clusters that are being upgraded. `domain::command::fact_tests` covers the rest.
+pub(super) fn depends_on_facts(world: &World, write: &Write) -> bool {
+    let known = |key: &Option<PersonKey>| {
+        let mut drafts = Drafts::new(world);
+        drafts.find(key.as_ref()).map(|uid| (uid, drafts.get(uid).clone())).unwrap_or_default()
+    };
+    let is_late = |known: &Known, on: Option<PartialDate>| {
+        known.parted_on.zip(on).is_some_and(|(end, on)| !surely_before(&end, &on))
+    };
+    match &write.write {
+        Some(Kind::Merge(it)) => {
+            [&it.survivor, &it.duplicate].iter().any(|key| known(key).1.parted_on.is_some())
+        }
+        Some(Kind::Credential(ChangeCredential { change: Some(Change::Status(status)), .. })) => {
+            let holder = status.credential.as_ref().and_then(|it| world.papers.get(&it.number));
+            holder.is_some_and(|uid| world.people[&world.stays(*uid)].inactive)
+        }
+        Some(Kind::Event(event)) => match &event.event {
+            Some(Life::Marriage(it)) => [&it.one, &it.other].map(known).iter().any(|(_, known)| {
+                is_late(known, it.on)
+                    || known.married_on.zip(it.on).is_some_and(|(married, on)| surely_before(&on, &married))
+            }),
+            Some(Life::Divorce(it)) => {
+                let [(_, one), (uid, other)] = [&it.one, &it.other].map(known);
+                let keeps_role = |it: &Known, head: &Known| {
+                    it.role == HouseholdRole::Spouse
+                        && (head.role != HouseholdRole::Head || head.file != it.file)
+                };
+                (one.parted_on.is_some() && one.spouse != Some(uid))
+                    || [(&one, &other), (&other, &one)]
+                        .iter()
+                        .any(|(known, spouse)| is_late(known, it.on) || keeps_role(known, spouse))
+            }
+            Some(Life::Death(it)) => {
+                let known = known(&it.person).1;
+                let is_locked = known.account.as_ref().is_some_and(|account| account.locked.is_some());
+                known.inactive || is_locked || is_late(&known, it.on) || (it.missing && known.is_dead())
+            }
+            Some(Life::Move(it)) if it.kind() == ResidenceKind::Temporary => {
+                let has_stayed =
+                    |known: Known| it.to.as_ref().is_some_and(|to| known.temporary.contains(&to.detail));
+                it.movers.iter().any(|mover| has_stayed(known(&mover.person).1))
+            }
+            _ => false,
+        },
+        _ => false,
+    }
 }
 
 /// Requires that a day is not in the future.
@@ -125,16 +178,18 @@ fn death(d: &mut Drafts<'_>, death: &Death) -> Option<()> {
         if let Some(account) = &mut known.account {
             account.locked = Some("deceased".to_owned());
         }
-        end_marriage(d, uid);
+        end_marriage(d, uid, on);
     }
     Some(())
 }
 
 /// Ends a marriage, if there is one.
-fn end_marriage(d: &mut Drafts<'_>, uid: u64) {
+fn end_marriage(d: &mut Drafts<'_>, uid: u64, on: PartialDate) {
     if let Some(spouse) = d.get(uid).spouse {
         for uid in [uid, spouse] {
             let known = d.edit(uid);
+            known.parted_on =
+                Some(known.married_on.filter(|married| surely_before(&on, married)).unwrap_or(on));
             (known.spouse, known.married_on) = (None, None);
             known.marital = MaritalStatus::DivorcedOrWidowed;
         }
@@ -157,8 +212,11 @@ fn marriage(d: &mut Drafts<'_>, marriage: &Marriage) -> Option<()> {
     (d.get(one).gender != d.get(other).gender).then_some(())?;
     // A marriage that is recorded after a spouse's death has already ended.
     let is_over = d.get(one).is_dead() || d.get(other).is_dead();
+    let deaths = [one, other].map(|uid| d.get(uid).gone.filter(|_| d.get(uid).is_dead()).map(|(_, day)| day));
+    let parted_on = deaths.into_iter().flatten().max_by_key(|day| (day.year, day.month, day.day));
     for (uid, spouse) in [(one, other), (other, one)] {
         let known = d.edit(uid);
+        known.parted_on = parted_on.or(known.parted_on);
         known.gone.is_none_or(|(_, since)| surely_before(&on, &since)).then_some(())?;
         let age = if known.gender == Gender::Male { 20 } else { 18 };
         (known.spouse.is_none() && !known.younger(age, &on)).then_some(())?;
@@ -174,7 +232,7 @@ fn marriage(d: &mut Drafts<'_>, marriage: &Marriage) -> Option<()> {
 fn divorce(d: &mut Drafts<'_>, divorce: &Divorce) -> Option<()> {
     past(&divorce.on?)?;
     let (one, other) = (d.name(divorce.one.as_ref())?, d.find(divorce.other.as_ref())?);
-    (d.get(one).spouse == Some(other)).then(|| end_marriage(d, one))?;
+    (d.get(one).spouse == Some(other)).then(|| end_marriage(d, one, divorce.on.unwrap_or_default()))?;
     for (uid, head) in [(one, other), (other, one)] {
         let is_head = d.get(head).role == HouseholdRole::Head && d.get(head).file == d.get(uid).file;
         if is_head && d.get(uid).role == HouseholdRole::Spouse {

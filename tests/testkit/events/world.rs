@@ -29,6 +29,8 @@ pub struct Known {
     pub(super) spouse: Option<u64>,
     /// The day of the marriage.
     pub(super) married_on: Option<PartialDate>,
+    /// A day by which the last marriage had ended.
+    pub(super) parted_on: Option<PartialDate>,
     pub(super) children: BTreeSet<u64>,
     pub(super) marital: MaritalStatus,
     pub(super) file: String,
@@ -195,6 +197,10 @@ impl World {
         };
         let temporary =
             record.temporary_residences.iter().map(|residence| detail(&residence.address)).collect();
+        // Only a cluster version with facts keeps the status of the deceased.
+        let died_married = known.is_dead()
+            && record.marital_status() == MaritalStatus::Married
+            && !relation(RelationKind::SpouseUntilDeath).is_empty();
         #[rustfmt::skip]
         let equal = [
             ("birth_name", record.birth_name.as_ref() == Some(&known.name)),
@@ -211,8 +217,8 @@ impl World {
             ("father", relation(RelationKind::Father) == one(known.father)),
             ("spouse", relation(RelationKind::Spouse) == one(known.spouse)),
             ("children", relation(RelationKind::Child) == known.children),
-            ("relations", record.relations.len() == known.relatives()),
-            ("marital_status", record.marital_status() == known.marital),
+            ("relations", record.relations.len() == known.relatives() + relation(RelationKind::SpouseUntilDeath).len()),
+            ("marital_status", record.marital_status() == known.marital || died_married),
             ("residence_file_no", record.residence_file_no == known.file),
             ("household_role", record.household_role() == known.role),
             ("permanent_residence", detail(&record.permanent_residence) == known.permanent),

@@ -11,3 +11,4 @@ credential-replaced = KHÔNG có hiệu lực: giấy tờ này đã được th
 credential-needs-issue-date = CHƯA xác nhận: số này đã được cấp nhiều lần. Hãy thêm --issued với ngày cấp đầy đủ in trên giấy tờ
 help-credential-verify-issued = Ngày cấp in trên giấy tờ, để phân biệt thẻ đã mất với thẻ cấp lại
 help-credential-verify-qr = Nội dung mã QR trên thẻ căn cước, thay cho TYPE=NUMBER. Mã cho biết ngày cấp và các thông tin cần xác thực về chủ thẻ
+help-credential-holder = Người được cấp, đối với giấy khai sinh hoặc giấy chứng nhận kết hôn có số trùng với người khác

@@ -40,13 +40,19 @@ const EVENTS: &str = r#"  {"birth": {"child": {"birth_name": {"family": "Nguyễ
   {"move": {"movers": [{"person": {"person_uid": 7}, "household_role": "head"}], "kind": "permanent",
             "to": {"unit_code": "00004", "unit_edition": "v34", "detail": "Số 1"}, "residence_file_no": "HS001"}}
   {"correction": {"person": {"person_uid": 7}, "birth_date": "1991-05-17", "new_personal_id": {"place_code": "001"}}}
-  {"adoption": {"child": {"person_uid": 9}, "mother": {"person_uid": 7}}}"#;
+  {"adoption": {"child": {"person_uid": 9}, "mother": {"person_uid": 7}}}
+  {"recognition": {"child": {"person_uid": 9}, "father": {"person_uid": 8}, "on": "2026-01-31"}}
+  {"nationality_change": {"person": {"person_uid": 7}, "nationalities": ["KR"], "on": "2026-01-31"}}
+  {"deregistration": {"person": {"person_uid": 7}, "on": "2026-01-31",
+                      "grounds": {"reason": "settled abroad", "legal_basis": "QĐ 16/2026/QĐ-CA"}}}"#;
 
 /// A JSON example of each kind of annulment.
 const ANNULMENTS: &str = r#"  {"annul_death": {"person": {"personal_id": "001190000001"},
                    "grounds": {"reason": "another person of this name", "legal_basis": "QĐ 12/2026/QĐ-UBND"}}}
   {"annul_marriage": {"one": {"person_uid": 7}, "other": {"person_uid": 8},
                       "grounds": {"reason": "a wrong number", "legal_basis": "QĐ 13/2026/QĐ-UBND"}}}
+  {"annul_fact": {"person": {"person_uid": 7}, "kind": "permanent_residence", "number": 2,
+                  "grounds": {"reason": "the wrong person", "legal_basis": "QĐ 17/2026/QĐ-CA"}}}
   {"annul_merge": {"duplicate": {"person_uid": 9},
                    "grounds": {"reason": "two people", "legal_basis": "QĐ 14/2026/QĐ-UBND"}}}
   {"revive_personal_id": {"personal_id": "001190000001",

@@ -273,11 +273,19 @@ fn forms_have_every_option_and_make_the_events_of_the_command_line() {
             assert_ne!(is_there, SET_BY_CONSOLE.contains(&option), "{} {option}", form.kind);
         }
         for excluded in EXCLUSIONS {
-            // In a move, a household requires a role.
-            let is_excluded =
-                |name: &str| excluded.contains(&name) && !(name == "role" && form.kind == "move");
+            let is_excluded = |name: &str| match (name, form.kind.as_str()) {
+                // In a move, a household requires a role.
+                ("role", "move") => false,
+                ("mother", "annul-parent") => true,
+                _ => excluded.contains(&name),
+            };
             let own = |(name, _): &&(&str, &str)| form.field(name).is_some() && !is_excluded(name);
-            let samples: Vec<_> = SAMPLES.iter().filter(own).copied().collect();
+            let typed = |&(name, value): &(_, _)| match (name, form.kind.as_str()) {
+                ("kind", "annul-fact") => (name, "nationality"),
+                ("number", "annul-fact") => (name, "2"),
+                _ => (name, value),
+            };
+            let samples: Vec<_> = SAMPLES.iter().filter(own).map(typed).collect();
             let words = samples.iter().flat_map(|(name, value)| match *name {
                 "missing" | "stays-out" | "replace" => vec![format!("--{name}")],
                 "one" | "other" => vec![(*value).to_owned()],
@@ -397,7 +405,7 @@ fn examples_of_the_help_are_valid_events() {
         assert!(Change::Event(event.into()).checked().is_ok(), "{text}");
         kinds += 1;
     }
-    assert_eq!(kinds, 11);
+    assert_eq!(kinds, 15);
 }
 
 #[test]

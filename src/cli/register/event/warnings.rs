@@ -24,9 +24,17 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::NoNationality,
             D::NoResidence,
         ],
-        "death" => &[D::EventDate, D::HeadLeaves],
-        "divorce" => &[D::EventDate],
-        "marriage" => &[D::EndedMarriage, D::MarriedAlready, D::EarlierMarriage, D::MarriageRecorded],
+        "death" => &[D::EventDate, D::HeadLeaves, D::AnnulledBefore],
+        "divorce" => &[D::EventDate, D::OlderThanRecord, D::AnnulledBefore],
+        "marriage" => &[
+            D::EndedMarriage,
+            D::MarriedAlready,
+            D::EarlierMarriage,
+            D::MarriageRecorded,
+            D::UnendedMarriage,
+            D::EventDate,
+            D::AnnulledBefore,
+        ],
         "adoption" => {
             &[D::ParentAge, D::AdopterAge, D::MotherReplaced, D::FatherReplaced, D::AdoptersNotMarried]
         }
@@ -38,6 +46,9 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::TemporaryTerm,
             D::FormerUnit,
             D::EventDate,
+            D::EarlierFact,
+            D::OlderThanRecord,
+            D::AnnulledBefore,
         ],
         "correct" => &[D::ParentAge, D::BirthInterval],
         // The surviving record takes over the duplicate's parents and children.
@@ -51,7 +62,12 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::MaritalStatusDropped,
             D::NationalityDropped,
         ],
-        "annul-death" => &[D::LaterMarriage],
+        "recognize" => &[D::ParentAge, D::MotherReplaced, D::FatherReplaced, D::AnnulledBefore],
+        "nationality" => &[D::EarlierFact, D::OlderThanRecord, D::AnnulledBefore],
+        "deregister" => &[D::HeadLeaves, D::EarlierFact, D::OlderThanRecord, D::AnnulledBefore],
+        "annul-death" | "annul-divorce" => &[D::LaterMarriage],
+        "annul-move" => &[D::LaterChanges],
+        "annul-fact" => &[D::LaterMarriage, D::LaterChanges],
         "annul-merge" => &[D::LaterChanges, D::LaterDeath],
         _ => &[],
     }

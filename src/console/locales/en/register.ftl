@@ -142,3 +142,4 @@ card-state = The scanned card: { $state }
 card-differs = The scanned card DIFFERS from the register in: { $fields }.
 card-unconfirmed = The register could not confirm these details on the card: { $fields }.
 card-unchecked = The scanned card itself was NOT checked. It may have been revoked or replaced.
+history-timeline = Timeline

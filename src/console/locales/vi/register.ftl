@@ -142,3 +142,4 @@ card-state = Thẻ vừa quét: { $state }
 card-differs = Thẻ vừa quét KHÁC với sổ ở các thông tin: { $fields }.
 card-unconfirmed = Sổ không xác nhận được các thông tin sau trên thẻ: { $fields }.
 card-unchecked = CHƯA kiểm tra được thẻ vừa quét. Thẻ có thể đã bị thu hồi hoặc thay thế.
+history-timeline = Dòng thời gian

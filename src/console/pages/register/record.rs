@@ -10,9 +10,10 @@ use axum::response::Response;
 use dancu_client::{Client, ClientError};
 use dancu_domain::matching::full_name;
 use dancu_proto::registry::{
-    Consistency, Person, PersonField, ReadHouseholdResponse, ReadOptions, ReadPersonHistoryResponse,
+    Consistency, Fact, Person, PersonField, ReadHouseholdResponse, ReadOptions, ReadPersonHistoryResponse,
 };
 use dancu_ui::answer::resolution_text;
+use dancu_ui::facts;
 use dancu_ui::history::MarriageEnds;
 use dancu_ui::json::{self, Fields as _};
 use dancu_ui::language::{Text, localize, tr};
@@ -197,6 +198,11 @@ pub fn changes(answer: &ReadPersonHistoryResponse, relatives: &People, ends: &Ma
         (stale_read_warning(answer.meta.as_ref()))
         div.card {
             h2 { (people::display_name(&person)) }
+            @if let Some(newest) = versions.first().filter(|version| !version.facts.is_empty()) {
+                h3 { (tr(m::HISTORY_TIMELINE)) }
+                (timeline(&newest.facts, &names))
+                h3 { (tr(m::HISTORY_TITLE)) }
+            }
             (table(tr(m::HISTORY_TITLE), "worded stacked", headings("", &titles), html! {
                 @for line in history::lines(versions, before.first(), &names, ends) { tr {
                     td.time data-name=(tr(titles[0])) { (time::local(line.written_at_ms)) }
@@ -208,6 +214,22 @@ pub fn changes(answer: &ReadPersonHistoryResponse, relatives: &People, ends: &Ma
             @if answer.more || !before.is_empty() { p.quiet { (tr(m::HISTORY_TRUNCATED)) } }
         }
     }
+}
+
+/// Renders a person's facts, oldest first. Those that do not count are struck through.
+fn timeline(all: &[Fact], names: &HashMap<u64, String>) -> Markup {
+    table(
+        tr(m::HISTORY_TIMELINE),
+        "worded stacked",
+        headings("", &facts::COLUMNS),
+        html! {
+            @for row in facts::rows(all, names) { tr {
+                @for (column, (title, cell)) in facts::COLUMNS.into_iter().zip(&row.cells).enumerate() {
+                    td.time[column < 3] data-name=(tr(title)) { @if row.is_void && column < 4 { del { (cell) } } @else { (cell) } }
+                }
+            } }
+        },
+    )
 }
 
 /// Shows the household of the person in the form.

@@ -2,92 +2,95 @@
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
+use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AnnulDeath, AnnulledKind, CredentialKey, CredentialStatus, Doubt, EidState, ErrorReason, MaritalStatus,
-    Person, PhysicalStatusKind, Rejection, RelationKind,
+    AnnulDeath, AnnulledKind, CredentialKey, CredentialStatus, Doubt, EidState, EndCause, ErrorReason, Fact,
+    FactKind, HouseholdReturn, Person, Rejection,
 };
 
-use super::super::death::LOCKED_BECAUSE;
-use super::super::drafts::Drafts;
-use super::super::links::{date_marriage, is_link, link, relation};
-use super::super::{Step, Stop, View, spouse};
-use super::{annulment, history, household};
-use crate::level::STANDING;
+use super::{annulment, fact, history};
+use crate::command::death::LOCKED_BECAUSE;
+use crate::command::drafts::Drafts;
+use crate::command::{Step, View, couple, legacy};
+use crate::facts;
 
 const PERSON: &str = "annul_death.person";
 
 /// Records the annulment.
-pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &AnnulDeath) -> Step<V> {
-    let uid = people.name(annul.person.as_ref(), PERSON, PERSON)?;
-    let mistaken = if annul.missing { PhysicalStatusKind::Missing } else { PhysicalStatusKind::Deceased };
-    let now = status(people.get(uid));
-    if now != mistaken {
-        let came_back = |before: &Person, after: &Person| status(before) == mistaken && status(after) == now;
-        if now != PhysicalStatusKind::Deceased
-            && let Some(change) = history::change(people.view, uid, came_back)?
-        {
-            if people.stamp.counters.level >= STANDING && !annul.missing && change.annuls.is_none() {
-                return Stop::rejected(
-                    ErrorReason::EventConflict,
-                    PERSON,
-                    api::ANNUL_DEATH_ALREADY_CORRECTED,
-                );
-            }
-            return Ok(());
-        }
-        let detail = match now {
-            PhysicalStatusKind::Deceased => api::ANNUL_MISSING_BUT_DECEASED,
-            PhysicalStatusKind::Missing => api::ANNUL_DEATH_BUT_MISSING,
-            _ => api::ANNUL_DEATH_NOT_RECORDED,
-        };
-        return Stop::rejected(ErrorReason::EventConflict, PERSON, detail);
-    }
-    // Annulling an earlier death may have changed the status back to MISSING. Skip that change, because it is not the mistake.
-    let mistake = history::change(people.view, uid, |before, after| {
-        status(after) == now && status(before) != now && !before.is_dead()
-    })?;
-    let Some(history::Change { before, revision, .. }) = mistake else {
-        let detail = api::ANNUL_DEATH_NO_HISTORY;
-        return Stop::rejected(ErrorReason::EventConflict, PERSON, detail);
+pub(in crate::command) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulDeath) -> Step<V> {
+    let uid = people.find(annul.person.as_ref(), PERSON, PERSON)?;
+    let (all, kind) = (people.facts(uid), if annul.missing { FactKind::Missing } else { FactKind::Death });
+    people.grounds = annul.grounds.as_ref();
+    let Some(position) = facts::last(&all, kind).filter(|it| facts::end_of(&all, &all[*it]).is_none()) else {
+        let is_annulled =
+            |it: &Fact| it.kind() == kind && it.annulled.as_ref().is_some_and(|by| by.grounds.is_some());
+        let is_repeated = !people.get(uid).is_dead() && all.iter().any(is_annulled);
+        // The history may still have an annulment from before there were facts. Otherwise this words the rejection.
+        return if is_repeated { Ok(()) } else { legacy::annul_death::annul(people, annul) };
     };
-    people.annuls = annulment(AnnulledKind::Death, revision, annul.grounds.as_ref());
-    let person = people.edit(uid);
-    person.physical_status = before.physical_status;
-    reinstate(person, &before, &annul.reinstate)?;
-    if annul.missing {
+    let revision = facts::revision(&all[position]);
+    if precedes_facts(people, uid, &all, position)? {
+        return legacy::annul_death::annul(people, annul);
+    }
+    if !annul.reinstate.is_empty() {
+        let before = history::before(people.view, uid, revision)?.unwrap_or_default();
+        reinstate(people.edit(uid), &before, &annul.reinstate)?;
+    }
+    void(people, (uid, position), annul.household.as_ref(), "annul_death")
+}
+
+/// Whether a death was recorded before there were facts, so that only the history knows what it ended.
+fn precedes_facts<V: View>(people: &Drafts<'_, V>, uid: u64, all: &[Fact], position: usize) -> Step<V, bool> {
+    Ok(all[position].kind() == FactKind::Death
+        && facts::revision(&all[position]) == 0
+        && facts::last(all, FactKind::Marriage).is_none()
+        && legacy::annul_death::has_death_in_history(people.view, uid)?)
+}
+
+/// Annuls a death or a missing-person declaration of a drafted person. `event` is the annulment's field in the request.
+pub(super) fn void<V: View>(
+    people: &mut Drafts<'_, V>,
+    (uid, position): (u64, usize),
+    household: Option<&HouseholdReturn>,
+    event: &str,
+) -> Step<V> {
+    let all = people.facts(uid);
+    if precedes_facts(people, uid, &all, position)? {
+        let person = Some(Key::PersonUid(uid).into());
+        let annul = AnnulDeath {
+            person,
+            grounds: people.grounds.cloned(),
+            household: household.copied(),
+            ..AnnulDeath::default()
+        };
+        return legacy::annul_death::annul(people, &annul);
+    }
+    let revision = facts::revision(&all[position]);
+    people.annuls = annulment(AnnulledKind::Death, revision, people.grounds);
+    fact::mark(people, uid, position);
+    if all[position].kind() == FactKind::Missing {
         return Ok(());
     }
-    unlock(person, &before);
-    resume_marriage(people, uid, (&before, revision))?;
-    household::rejoin(people, uid, (&before, revision), annul.household.as_ref(), "annul_death")
-}
-
-/// Whether the history has the version from before a person's death, which an annulment needs.
-pub(in super::super) fn has_death_in_history<V: View>(view: &V, uid: u64) -> Step<V, bool> {
-    Ok(history::change(view, uid, |before, after| after.is_dead() && !before.is_dead())?.is_some())
-}
-
-/// The physical status. A record without one counts as ALIVE.
-fn status(person: &Person) -> PhysicalStatusKind {
-    match person.physical_status.map(|status| status.kind()) {
-        Some(PhysicalStatusKind::Unspecified) | None => PhysicalStatusKind::Alive,
-        Some(kind) => kind,
-    }
-}
-
-/// Restores the account that the death locked. An account that was locked again for another reason stays locked.
-fn unlock(person: &mut Person, before: &Person) {
-    if let (Some(account), Some(then)) = (&mut person.eid_account, &before.eid_account)
-        && account.state() == EidState::Locked
-        && account.lock_reason == LOCKED_BECAUSE
+    if let Some(account) = people.edit(uid).eid_account.as_mut().filter(|it| it.lock_reason == LOCKED_BECAUSE)
     {
-        account.state = then.state;
-        account.lock_reason.clone_from(&then.lock_reason);
+        account.set_state(EidState::Unlocked);
+        account.lock_reason.clear();
     }
+    couple::settle(people, uid, PERSON)?;
+    let cause =
+        |all: &[Fact]| facts::end_of(all, &all[facts::last(all, FactKind::Marriage)?]).map(|end| end.cause);
+    if cause(&all) == Some(EndCause::Death) && cause(&people.facts(uid)) == Some(EndCause::Remarriage) {
+        people.doubts.push((Doubt::LaterMarriage, PERSON));
+    }
+    fact::enter_household(people, uid, revision, household, event)
 }
 
 /// Restores the status that credentials had before the death.
-fn reinstate(person: &mut Person, before: &Person, keys: &[CredentialKey]) -> Result<(), Rejection> {
+pub(in crate::command) fn reinstate(
+    person: &mut Person,
+    before: &Person,
+    keys: &[CredentialKey],
+) -> Result<(), Rejection> {
     for (i, key) in keys.iter().enumerate() {
         let field = || format!("annul_death.reinstate[{i}]");
         let Some(held) = person.credentials.iter_mut().find(|it| it.is(key.r#type, &key.number)) else {
@@ -101,78 +104,5 @@ fn reinstate(person: &mut Person, before: &Person, keys: &[CredentialKey]) -> Re
         };
         (held.status, held.status_since) = (then.status, then.status_since);
     }
-    Ok(())
-}
-
-/// Restores the links between spouses that the death ended.
-fn resume_marriage<V: View>(
-    people: &mut Drafts<'_, V>,
-    uid: u64,
-    (before, revision): (&Person, u64),
-) -> Step<V> {
-    if relation(people.get(uid), RelationKind::Spouse).is_some() {
-        return Ok(());
-    }
-    let linked = relation(before, RelationKind::Spouse).filter(|spouse| is_link(spouse));
-    let Some(spouse) = linked else { return resume_stated_marriage(people, uid, (before, revision)) };
-    let other = history::resolve_merges(people.view, spouse.person_uid)?;
-    if history::wedding(people.view, uid, other)?.is_some_and(|wedding| wedding.annulled) {
-        return Ok(());
-    }
-    if other == uid {
-        let detail = api::ANNUL_DEATH_SPOUSE_MERGED;
-        return Stop::rejected(ErrorReason::EventConflict, PERSON, detail);
-    }
-    let widowed = people.take(other, PERSON, PERSON)?;
-    if widowed.is_dead() {
-        return Ok(());
-    }
-    let is_married = relation(widowed, RelationKind::Spouse).is_some();
-    let theirs = history::wedding(people.view, other, uid)?;
-    if theirs.as_ref().is_some_and(|wedding| wedding.annulled) {
-        return Ok(());
-    }
-    if is_married || theirs.is_some_and(|wedding| wedding.followed) {
-        people.doubts.push((Doubt::LaterMarriage, PERSON));
-        return Ok(());
-    }
-    for (one, of) in [(uid, other), (other, uid)] {
-        let person = people.edit(one);
-        link(person, RelationKind::Spouse, of);
-        date_marriage(person, of, spouse.since);
-        person.set_marital_status(MaritalStatus::Married);
-    }
-    Ok(())
-}
-
-/// Restores a marriage that was only stated by documents. Also updates the spouse's record if the spouse is registered.
-fn resume_stated_marriage<V: View>(
-    people: &mut Drafts<'_, V>,
-    uid: u64,
-    (before, revision): (&Person, u64),
-) -> Step<V> {
-    let stated = relation(before, RelationKind::Spouse).cloned();
-    let other = spouse::registered_in(people, before, |uid| history::before(people.view, uid, revision))?;
-    let is_annulled = history::wedding(people.view, uid, 0)?.is_some_and(|wedding| wedding.annulled);
-    if stated.is_none() && other.is_none() || is_annulled {
-        return Ok(());
-    }
-    if let Some(other) = other {
-        let then = history::before(people.view, other, revision)?.unwrap_or_default();
-        let has_followed = history::wedding(people.view, other, 0)?.is_some_and(|wedding| wedding.followed);
-        let widowed = people.take(other, PERSON, PERSON)?;
-        if widowed.is_dead() {
-            return Ok(());
-        }
-        if has_followed || relation(widowed, RelationKind::Spouse).is_some() {
-            people.doubts.push((Doubt::LaterMarriage, PERSON));
-            return Ok(());
-        }
-        widowed.relations.extend(relation(&then, RelationKind::Spouse).cloned());
-        widowed.set_marital_status(MaritalStatus::Married);
-    }
-    let person = people.edit(uid);
-    person.relations.extend(stated);
-    person.set_marital_status(MaritalStatus::Married);
     Ok(())
 }

@@ -1,96 +1,11 @@
-//! Searches the earlier versions of a record for the state that an annulment must restore.
+//! Looks up single versions of a record, and the survivor of a merged one.
 
-use std::sync::Arc;
+use dancu_proto::registry::Person;
 
-use dancu_proto::registry::{AnnulledKind, Annulment, MaritalStatus, Person, RelatedPerson, RelationKind};
-use dancu_proto::store::PersonRow;
-
-use super::super::links::{linked, relation};
-use super::super::{Step, View, revision_of};
-use crate::command::Stop;
-
-/// The maximum number of versions that one query reads. A slow decision delays all later ones.
-const MAX_VERSIONS: usize = 500;
-
-/// Iterates over the versions of a record, newest first.
-struct VersionCursor<'v, V> {
-    view: &'v V,
-    uid: u64,
-    /// The revision of the last version returned; `None` at the start.
-    last: Option<u64>,
-    left: usize,
-}
-
-impl<'v, V: View> VersionCursor<'v, V> {
-    fn of(view: &'v V, uid: u64) -> Self {
-        Self { view, uid, last: None, left: MAX_VERSIONS }
-    }
-
-    /// The next older version; the current one on the first call.
-    fn older(&mut self) -> Step<V, Option<Arc<PersonRow>>> {
-        let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
-        self.left = left;
-        let row = match self.last {
-            None => self.view.person(self.uid).map_err(Stop::View)?,
-            Some(last) => self.view.version_before(self.uid, last).map_err(Stop::View)?,
-        };
-        self.last = row.as_ref().map(|row| revision_of(row)).or(self.last);
-        Ok(row)
-    }
-}
-
-/// A change of a record.
-pub(super) struct Change {
-    /// The record before the change.
-    pub(super) before: Person,
-    /// The revision of the change.
-    pub(super) revision: u64,
-    /// The kind of event that the change annulled, if it was an annulment.
-    pub(super) annuls: Option<AnnulledKind>,
-}
-
-/// The newest change for which the predicate on the record before and after it holds.
-pub(super) fn change<V: View>(
-    view: &V,
-    uid: u64,
-    fits: impl Fn(&Person, &Person) -> bool,
-) -> Step<V, Option<Change>> {
-    let mut cursor = VersionCursor::of(view, uid);
-    let mut newer = cursor.older()?;
-    while let Some(older) = cursor.older()? {
-        let pair = (older.person.as_ref(), newer.as_ref().and_then(|row| row.person.as_ref()));
-        if let (Some(before), Some(after)) = pair
-            && fits(before, after)
-        {
-            let annuls = newer.as_ref().and_then(|row| row.annuls.as_ref()).map(Annulment::kind);
-            return Ok(Some(Change { before: before.clone(), revision: after.record_revision, annuls }));
-        }
-        newer = Some(older);
-    }
-    Ok(None)
-}
-
-/// The newest version of a record for which the predicate holds, not counting the current one.
-pub(in super::super) fn latest_version<V: View>(
-    view: &V,
-    uid: u64,
-    fits: impl Fn(&Person) -> bool,
-) -> Step<V, Option<Person>> {
-    Ok(change(view, uid, |before, _| fits(before))?.map(|change| change.before))
-}
-
-/// Whether the oldest version that the writer may see already has a link to this spouse, as after a seal during the marriage.
-pub(super) fn begins_married<V: View>(view: &V, uid: u64, spouse: u64) -> Step<V, bool> {
-    let (mut cursor, mut first) = (VersionCursor::of(view, uid), None);
-    while let Some(row) = cursor.older()? {
-        first = row.person.as_ref().and_then(|person| linked(person, RelationKind::Spouse));
-    }
-    let Some(first) = first else { return Ok(false) };
-    Ok(resolve_merges(view, first)? == spouse)
-}
+use crate::command::{Step, Stop, View, revision_of};
 
 /// The record just before a revision.
-pub(super) fn before<V: View>(view: &V, uid: u64, revision: u64) -> Step<V, Option<Person>> {
+pub(in crate::command) fn before<V: View>(view: &V, uid: u64, revision: u64) -> Step<V, Option<Person>> {
     let row = match view.person(uid).map_err(Stop::View)? {
         Some(row) if revision_of(&row) >= revision => {
             view.version_before(uid, revision).map_err(Stop::View)?
@@ -101,7 +16,7 @@ pub(super) fn before<V: View>(view: &V, uid: u64, revision: u64) -> Step<V, Opti
 }
 
 /// Follows merges from `uid` and returns the uid of the final survivor, or `uid` itself if the record is not merged.
-pub(in super::super) fn resolve_merges<V: View>(view: &V, mut uid: u64) -> Step<V, u64> {
+pub(in crate::command) fn resolve_merges<V: View>(view: &V, mut uid: u64) -> Step<V, u64> {
     loop {
         let row = view.person(uid).map_err(Stop::View)?;
         match row.and_then(|row| row.person.as_ref().map(|person| person.merged_into)) {
@@ -109,120 +24,4 @@ pub(in super::super) fn resolve_merges<V: View>(view: &V, mut uid: u64) -> Step<
             Some(into) => uid = into,
         }
     }
-}
-
-/// The marriages of a person that ended and were not annulled: the spouse, if the record named one, and the time at which the end
-/// was recorded.
-pub(in super::super) fn ended_marriages<V: View>(
-    view: &V,
-    uid: u64,
-) -> Step<V, Vec<(Option<RelatedPerson>, u64)>> {
-    let (mut cursor, mut ended) = (VersionCursor::of(view, uid), Vec::new());
-    let mut parted_ms = None;
-    while let Some(row) = cursor.older()? {
-        let Some(person) = &row.person else { break };
-        let spouse = relation(person, RelationKind::Spouse);
-        let is_married = spouse.is_some() || person.marital_status() == MaritalStatus::Married;
-        if let Some(ended_ms) = parted_ms.filter(|_| is_married) {
-            let recorded = match spouse {
-                Some(spouse) => wedding(view, uid, resolve_merges(view, spouse.person_uid)?)?,
-                None => None,
-            };
-            if recorded.is_none_or(|wedding| !wedding.annulled) {
-                ended.push((spouse.cloned(), ended_ms));
-            }
-        }
-        let is_parted = person.marital_status() == MaritalStatus::DivorcedOrWidowed && row.annuls.is_none();
-        parted_ms = is_parted.then_some(row.written_at_ms);
-    }
-    Ok(ended)
-}
-
-/// A marriage in the history of one spouse.
-pub(in super::super) struct Wedding {
-    /// The marital status before the marriage.
-    pub(super) before: MaritalStatus,
-    /// The spouse whom the record stated before the marriage, if the marriage replaced that statement.
-    pub(super) stated: Option<RelatedPerson>,
-    /// The revision that recorded the marriage.
-    pub(super) revision: u64,
-    /// Whether another marriage followed that was not annulled.
-    pub(super) followed: bool,
-    /// Whether the marriage was annulled.
-    pub(in super::super) annulled: bool,
-    /// The time at which the end of the marriage was recorded, or 0 if it has not ended.
-    pub(in super::super) ended_ms: u64,
-}
-
-/// Consecutive versions that name the same spouse.
-#[derive(Default)]
-struct Run {
-    spouse: u64,
-    /// Newest first.
-    revisions: Vec<u64>,
-    /// When the next version was written; 0 if there is none.
-    ended_ms: u64,
-    /// Whether the oldest of these versions is an annulment that restored the marriage. If so, the marriage began earlier.
-    resumed: bool,
-}
-
-/// The last marriage of a person with a spouse. The uid of an unregistered spouse is 0.
-pub(in super::super) fn wedding<V: View>(view: &V, uid: u64, spouse: u64) -> Step<V, Option<Wedding>> {
-    let mut cursor = VersionCursor::of(view, uid);
-    let (mut annulled, mut followed) = (Vec::new(), false);
-    let (mut run, mut interrupted): (Option<Run>, Option<Run>) = (None, None);
-    let mut found: Option<Wedding> = None;
-    let mut written_ms = 0;
-    while let Some(row) = cursor.older()? {
-        let ended_ms = std::mem::replace(&mut written_ms, row.written_at_ms);
-        let Some(person) = &row.person else { break };
-        let married = relation(person, RelationKind::Spouse).map(|spouse| spouse.person_uid);
-        let taken_back = row.annuls.as_ref().map(|annuls| (annuls.kind(), annuls.revision));
-        match taken_back {
-            Some((AnnulledKind::Marriage, revision)) => annulled.push(revision),
-            // In the survivor's history: the merge brought the marriage, and its annulment removed it.
-            Some((AnnulledKind::Merge, revision)) if married.is_none() => annulled.push(revision),
-            _ => {}
-        }
-        if let Some(other) = married {
-            let mut there = match run.take() {
-                Some(run) => run,
-                None => {
-                    let spouse = resolve_merges(view, other)?;
-                    let resumed = interrupted.take_if(|run| run.spouse == spouse);
-                    resumed.unwrap_or_else(|| Run { spouse, ended_ms, ..Run::default() })
-                }
-            };
-            there.revisions.push(person.record_revision);
-            there.resumed = matches!(taken_back, Some((AnnulledKind::Death | AnnulledKind::Merge, _)));
-            run = Some(there);
-            continue;
-        }
-        let Some(ended) = run.take() else { continue };
-        if ended.resumed {
-            interrupted = Some(ended);
-            continue;
-        }
-        let is_annulled = ended.revisions.iter().any(|revision| annulled.contains(revision));
-        match &mut found {
-            // The status left by an annulled marriage does not count as the person's earlier status.
-            Some(found) if is_annulled => found.before = person.marital_status(),
-            Some(_) => break,
-            None if ended.spouse == spouse => {
-                let revision = ended.revisions.last().copied().unwrap_or_default();
-                let before = person.marital_status();
-                let ended_ms = ended.ended_ms;
-                found = Some(Wedding {
-                    before,
-                    stated: None,
-                    revision,
-                    followed,
-                    annulled: is_annulled,
-                    ended_ms,
-                });
-            }
-            None => followed |= !is_annulled,
-        }
-    }
-    Ok(found)
 }

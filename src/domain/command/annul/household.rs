@@ -3,18 +3,19 @@
 use std::collections::BTreeSet;
 
 use dancu_messages::api;
-use dancu_proto::registry::{ErrorReason, HouseholdReturn, HouseholdRole, Person};
+use dancu_proto::registry::{ErrorReason, Fact, FactKind, FactUndo, HouseholdReturn, HouseholdRole, Person};
 
 use super::super::drafts::Drafts;
 use super::super::household::{PreviousHead, members, update_roles};
 use super::super::{Step, Stop, View};
 use super::history;
 use crate::consistency::{self, Facts};
-use crate::level::CHANGES;
+use crate::facts;
+use crate::level::{CHANGES, FACTS};
 
 /// Returns a drafted person to the household from which the mistaken event at `revision` removed them. `before` is the record
 /// just before that revision, and `event` is the annulment's field name in the request.
-pub(super) fn rejoin<V: View>(
+pub(in crate::command) fn rejoin<V: View>(
     people: &mut Drafts<'_, V>,
     uid: u64,
     (before, revision): (&Person, u64),
@@ -26,21 +27,19 @@ pub(super) fn rejoin<V: View>(
     if file.is_empty() || stays_out {
         return Ok(());
     }
-    let lives_there = |person: &Person| person.residence_file_no == *file;
     let members = members(people, file)?;
     // An empty residence file still belongs to its last household.
     let (mut head, mut known) = (None, members.is_empty());
     for member in members {
         let now = people.record(member)?.unwrap_or_default();
-        let is_head = now.household_role() == HouseholdRole::Head && lives_there(&now);
+        let is_head = now.household_role() == HouseholdRole::Head && now.residence_file_no == *file;
         if known && !is_head {
             continue;
         }
-        let then = history::before(people.view, member, revision)?.filter(lives_there);
+        let then = role_before(people, member, file, revision)?;
         known |= then.is_some();
         if is_head {
-            let was_head = then.is_some_and(|then| then.household_role() == HouseholdRole::Head);
-            head = Some((member, was_head));
+            head = Some((member, then == Some(HouseholdRole::Head)));
         }
     }
     if !known {
@@ -65,6 +64,61 @@ pub(super) fn rejoin<V: View>(
         update_roles(people, uid, PreviousHead::Same(revision), &BTreeSet::new(), event)?;
     }
     Ok(())
+}
+
+/// The role that a person had just before a revision, if they were a member of this household.
+fn role_before<V: View>(
+    people: &Drafts<'_, V>,
+    uid: u64,
+    file: &str,
+    revision: u64,
+) -> Step<V, Option<HouseholdRole>> {
+    if let Some(then) = history::before(people.view, uid, revision)? {
+        return Ok((then.residence_file_no == file).then(|| then.household_role()));
+    }
+    if people.stamp.counters.level < FACTS {
+        return Ok(None);
+    }
+    // The version has been compacted, or the person was added later.
+    let all = people.facts_of(uid)?;
+    let home =
+        facts::valid(&all, FactKind::PermanentResidence).rfind(|(_, it)| facts::revision(it) < revision);
+    Ok(home.map(|(_, it)| it).filter(|it| it.residence_file_no == file).map(|home| {
+        let is_corrected = home.corrected.as_ref().is_some_and(|it| it.revision >= revision);
+        home.undo.as_ref().filter(|_| is_corrected).map_or(home.household_role(), FactUndo::former_role)
+    }))
+}
+
+/// Restores the roles in a household that the write at `revision` changed, unless they have changed again.
+pub(super) fn restore_roles<V: View>(
+    people: &mut Drafts<'_, V>,
+    file: &str,
+    revision: u64,
+    field: &str,
+) -> Step<V> {
+    for uid in members(people, file)? {
+        if role_changed_at(&people.facts_of(uid)?, revision).is_some() {
+            people.take(uid, field, field)?;
+            restore_role(people, uid, revision);
+        }
+    }
+    Ok(())
+}
+
+/// [`restore_roles`] for one drafted person, who may have died.
+pub(super) fn restore_role<V: View>(people: &mut Drafts<'_, V>, uid: u64, revision: u64) {
+    people.change_facts(uid, |all, source| {
+        if let Some((home, role)) = role_changed_at(all, revision) {
+            facts::correct(&mut all[home], source, |home| home.household_role = role);
+        }
+    });
+}
+
+/// The position of the present residence and its former role, if the write at `revision` was the last to correct it.
+fn role_changed_at(all: &[Fact], revision: u64) -> Option<(usize, i32)> {
+    let home = facts::last(all, FactKind::PermanentResidence)?;
+    all[home].corrected.as_ref().filter(|it| it.revision == revision)?;
+    Some((home, all[home].undo.as_ref()?.former_role))
 }
 
 /// The person's role relative to the head, if links determine it. Cluster versions before [`CHANGES`] recognize only a spouse, a

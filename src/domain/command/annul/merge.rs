@@ -9,8 +9,8 @@ use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AnnulMerge, AnnulledKind, Doubt, ErrorReason, MaritalStatus, Person, PersonKey, Rejection, RelationKind,
-    Standing,
+    AnnulMerge, AnnulledKind, Doubt, ErrorReason, Fact, MaritalStatus, Person, PersonKey, Rejection,
+    RelationKind, Standing,
 };
 
 use super::super::aliases::leads_to;
@@ -19,6 +19,9 @@ use super::super::household::part;
 use super::super::links::{date_marriage, has_link, is_link, is_single, link, relation, relink, unlink};
 use super::super::{Alias, Step, Stop, View, uid_of};
 use super::{annulment, history, household};
+use crate::command::legacy;
+use crate::facts;
+use crate::level::FACTS;
 
 const DUPLICATE: &str = "annul_merge.duplicate";
 
@@ -40,7 +43,7 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
     let (survivor, merged_at) = (people.get(duplicate).merged_into, people.get(duplicate).record_revision);
     if survivor == 0 {
         let came_back = |before: &Person, after: &Person| before.merged_into != 0 && after.merged_into == 0;
-        if history::change(people.view, duplicate, came_back)?.is_some() {
+        if legacy::history::change(people.view, duplicate, came_back)?.is_some() {
             return Ok(());
         }
         let detail = api::ANNUL_MERGE_NOT_RECORDED;
@@ -76,6 +79,15 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
     numbers(people, &two)?;
     links(people, &two)?;
     marital_status(people, &two)?;
+    if people.stamp.counters.level >= FACTS {
+        // The record no longer shows a marriage that came with the duplicate and has ended since.
+        people.change_facts(survivor, |all, source| {
+            let is_theirs = |it: &&mut Fact| {
+                facts::revision(it) == merged_at && !it.ends.is_empty() && facts::is_valid(it)
+            };
+            all.iter_mut().filter(is_theirs).for_each(|it| it.annulled = Some(source.clone()));
+        });
+    }
     household::rejoin(people, duplicate, (&then, merged_at), annul.household.as_ref(), "annul_merge")
 }
 
@@ -156,12 +168,14 @@ fn links<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> Step<V> {
             people.edit(duplicate).relations.push(had.clone());
             continue;
         }
-        let kind = had.kind();
         let relative = history::resolve_merges(people.view, had.person_uid)?;
         let other = people.take(relative, DUPLICATE, DUPLICATE)?;
+        let has_died = had.kind() == RelationKind::Spouse && other.is_dead();
+        let is_widowed = has_died && has_link(other, RelationKind::SpouseUntilDeath, survivor);
+        let kind = if is_widowed { RelationKind::SpouseUntilDeath } else { had.kind() };
         let back: Vec<RelationKind> =
             kind.backward().iter().copied().filter(|&back| has_link(other, back, survivor)).collect();
-        let is_shared = has_link(two.stayed, kind, had.person_uid);
+        let is_shared = has_link(two.stayed, had.kind(), had.person_uid);
         if matches!(kind, RelationKind::Father | RelationKind::Mother) {
             link(other, RelationKind::Child, duplicate);
             if !is_shared {
@@ -207,7 +221,8 @@ fn marital_status<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> 
     if relation(people.get(two.duplicate), RelationKind::Spouse).is_none() {
         people.edit(two.duplicate).set_marital_status(MaritalStatus::DivorcedOrWidowed);
     }
-    let has_married = history::wedding(people.view, two.survivor, spouse)?.is_some_and(|it| it.followed);
+    let has_married =
+        legacy::history::wedding(people.view, two.survivor, spouse)?.is_some_and(|it| it.followed);
     let survivor = people.edit(two.survivor);
     let is_married = relation(survivor, RelationKind::Spouse).is_some_and(is_link);
     if !is_married && !has_married {

@@ -1,22 +1,12 @@
-//! Corrects mistaken events: annuls a death, a marriage or a merge, and revives a cancelled personal id.
+//! Corrects mistakes: annuls a fact or a merge, and revives a cancelled personal id.
 //!
-//! For example, a death is recorded by mistake and annulled later:
-//!
-//! ```text
-//! revision   event               record afterwards
-//! 12                             alive, married, head of a household
-//! 15         mistaken death      DECEASED, without spouse or household
-//! 17         address corrected   the same, with the new address
-//! 21         death annulled      as at revision 12, but with the new address
-//! ```
-//!
-//! An annulment never rewrites the earlier versions of a record. It looks up the state to restore in those versions, which are
-//! the same on all nodes (`history.rs`), and then writes a new version. The new version states which event was annulled and on
-//! what grounds (`PersonRow.annuls`).
+//! An annulment never rewrites the earlier versions of a record. It writes a new version, which states what was annulled and on
+//! what grounds (`PersonRow.annuls`). An annulled [fact](crate::facts) stays in the row with those grounds, and the record is
+//! computed without it. A merge is not a fact, so its annulment restores the versions from before it.
 //!
 //! Changes that were made after the mistake are handled as follows:
 //!
-//! * Normally the later change is kept: a field is restored only if it has not changed since the mistake.
+//! * Normally the later change is kept.
 //! * If keeping the later change may be wrong, the sender must confirm the annulment first (a plausibility warning, see
 //!   `doubt.rs`). An example is annulling a man's death after his wife has remarried.
 //! * If the later change contradicts the state to restore, the annulment is rejected with a message that says what to do first.
@@ -25,30 +15,27 @@
 //!
 //! # Deliberately absent
 //!
-//! * Annulling events that another write can correct. To correct a mistaken divorce, record a marriage. To correct a mistaken
-//!   birth, deactivate the record with `SetPersonStatus`. To correct a mistaken move, adoption or correction of personal
-//!   details, record another event of the same kind.
-//! * Annulling a marriage that was entered into the registry only after one spouse had died. The registry does not link the
-//!   spouses' records for such a marriage, so there is no link to remove, and annulling the death does not create one. Use an
-//!   update to correct the marital status.
-//! * Annulling mistakes in any order. Of two mistakes, the more recent one must be annulled first.
+//! * Annulling a birth or a correction of personal details. Deactivate the record with `SetPersonStatus`, or correct it again.
+//! * Annulling an annulment. Record the event again.
 
 mod death;
-mod history;
-mod household;
-mod marriage;
+mod fact;
+mod family;
+pub(super) mod history;
+pub(super) mod household;
 mod merge;
 mod number;
 #[cfg(test)]
 mod random;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 
 use std::borrow::Cow;
 
-pub(super) use self::death::{annul as death, has_death_in_history};
-pub(super) use self::history::{ended_marriages, latest_version, resolve_merges, wedding};
-pub(super) use self::marriage::annul as marriage;
+pub(super) use self::death::{annul as death, reinstate};
+pub(super) use self::fact::annul as fact;
+pub(super) use self::family::annul_marriage as marriage;
+pub(super) use self::history::resolve_merges;
 pub(super) use self::merge::{annul as merge, is_key_of_duplicate};
 pub(super) use self::number::revive;
 use dancu_proto::registry::event::Event as Life;
@@ -79,6 +66,6 @@ pub(super) fn as_decoded_by_oldest_build(command: &Command, level: u32) -> Cow<'
 }
 
 /// The annulment note for the versions that an annulment creates.
-fn annulment(kind: AnnulledKind, revision: u64, grounds: Option<&Grounds>) -> Option<Annulment> {
+pub(super) fn annulment(kind: AnnulledKind, revision: u64, grounds: Option<&Grounds>) -> Option<Annulment> {
     Some(Annulment { kind: kind.into(), revision, grounds: grounds.cloned() })
 }

@@ -7,7 +7,8 @@ use dancu_proto::registry::{AnnulledKind, ErrorReason, RevivePersonalId};
 
 use super::super::drafts::Drafts;
 use super::super::{Step, Stop, View};
-use super::{annulment, history};
+use super::annulment;
+use crate::command::legacy::history;
 use crate::identifier;
 
 const NUMBER: &str = "revive_personal_id.personal_id";

@@ -24,14 +24,14 @@ use super::super::model::Register;
 use super::super::tests::{applied, patch, record, refused};
 use super::super::{decide, reply};
 use crate::date::tests::date;
-use crate::level::HIGHEST;
+use crate::level::{HIGHEST, STANDING};
 
-pub(super) fn grounds() -> Option<Grounds> {
+pub(in crate::command) fn grounds() -> Option<Grounds> {
     Some(Grounds { reason: "another person".into(), legal_basis: "12/2026".into() })
 }
 
 /// Runs a write with all plausibility warnings confirmed.
-pub(super) fn run_confirmed(r: &mut Register, write: Kind) -> WriteOutcome {
+pub(in crate::command) fn run_confirmed(r: &mut Register, write: Kind) -> WriteOutcome {
     run_as(r, RequestContext { confirmed: Events::confirmed(), ..context() }, write)
 }
 
@@ -282,11 +282,16 @@ fn annulled_death_of_a_missing_person_restores_missing() {
 }
 
 #[test]
-fn death_without_history_cannot_be_annulled() {
-    let mut r = town();
-    applied(&does(&mut r, dies(1)));
-    r.history.clear();
-    assert_eq!(refused(&does(&mut r, Life::AnnulDeath(lives(1)))), (EventConflict, "annul_death.person"));
+fn death_without_history_can_be_annulled_only_as_a_fact() {
+    let annulled = |level| {
+        let mut r = town();
+        r.counters.level = level;
+        applied(&does(&mut r, dies(1)));
+        r.history.clear();
+        does(&mut r, Life::AnnulDeath(lives(1)))
+    };
+    assert_eq!(refused(&annulled(STANDING)), (EventConflict, "annul_death.person"));
+    applied(&annulled(HIGHEST));
 }
 
 #[test]
@@ -389,7 +394,6 @@ fn unregistered_spouse_is_restored() {
     applied(&does(&mut r, Life::Marriage(marriage)));
     let married = record(&r, 1);
     applied(&does(&mut r, dies(1)));
-    assert!(record(&r, 1).relations.is_empty());
     applied(&does(&mut r, Life::AnnulDeath(lives(1))));
     assert_eq!(record(&r, 1).relations, married.relations);
     let annul = AnnulMarriage { one: key(1), other: None, grounds: grounds() };

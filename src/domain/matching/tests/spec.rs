@@ -116,12 +116,7 @@ impl Runner {
             let value = Some(value(attribute, text)?);
             let at_least = required.map_or(String::new(), |strength| format!(", required {strength}"));
             texts.push(format!("{name} {}{at_least}", shown(text)));
-            claims.push(Claim {
-                attribute: attribute.into(),
-                value,
-                required_strength,
-                weakest_permitted: false,
-            });
+            claims.push(Claim { attribute: attribute.into(), value, required_strength, ..Claim::default() });
         }
         self.cases += claims.len();
         let verdicts = verify(&self.person, &claims);

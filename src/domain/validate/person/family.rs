@@ -8,7 +8,7 @@ use super::super::{
     old_id, personal_id, refuse, within,
 };
 use super::{is_nationality, known};
-use crate::level::{HIGHEST, MARRIAGE_DAYS};
+use crate::level::{FACTS, HIGHEST, MARRIAGE_DAYS};
 use crate::{date, text};
 
 /// Relations, marital status and household of a record, and the rules between them.
@@ -37,7 +37,8 @@ pub fn related_person(related: &RelatedPerson, field: &str) -> Checked {
 pub(in super::super) fn related_person_in(related: &RelatedPerson, field: &str, level: u32) -> Checked {
     let r = related;
     let refuse_part = |reason, name, detail| refuse(reason, &at(field, name), detail);
-    if matches!(RelationKind::try_from(r.kind), Err(_) | Ok(RelationKind::Unspecified)) {
+    let is_unknown = r.kind() == RelationKind::SpouseUntilDeath && (r.person_uid == 0 || level < FACTS);
+    if is_unknown || r.kind() == RelationKind::Unspecified {
         return refuse_part(ErrorReason::FieldInvalid, "kind", api::RELATION_KIND_REQUIRED);
     }
     if !r.name.is_empty() {

@@ -210,7 +210,7 @@ fn old_ids(ids: &[String], field: &str) -> Checked {
     distinct(ids, field)
 }
 
-fn nationalities(codes: &[String], field: &str, level: u32) -> Checked {
+pub(super) fn nationalities(codes: &[String], field: &str, level: u32) -> Checked {
     at_most_items(codes.len(), NATIONALITIES, field)?;
     for (i, code) in codes.iter().enumerate() {
         let invalid = |detail| refuse(ErrorReason::FieldInvalid, &format!("{field}[{i}]"), detail);

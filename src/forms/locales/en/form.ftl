@@ -51,3 +51,4 @@ group-household = Household
 inherited-title = Filled in by the register
 inherited-nothing = not recorded
 inherited-unreadable = The values that the child inherited could not be read. Please check the child's record.
+value-invalid-fact-number = must be a whole number from 1

@@ -203,3 +203,37 @@ revive-number-number-label = The cancelled personal id
 revive-number-number-hint = 12 digits
 revive-number-replace-help = Cancel the personal id that the person has now
 revive-number-replace-label = Cancel the personal id that the person has now
+
+## Events and annulments of facts
+
+part-person-help = The person: a personal id, a CMND number or uid=NUMBER
+part-person-label = The person
+part-child-help = The child: a personal id, a CMND number or uid=NUMBER
+part-child-label = The child
+part-mother-help = The mother: a personal id, a CMND number or uid=NUMBER
+part-mother-label = The mother
+part-father-help = The father: a personal id, a CMND number or uid=NUMBER
+part-father-label = The father
+part-on-help = The day on which it took effect: 31/01/2026 or 2026-01-31
+part-on-label = The day on which it took effect
+part-document-help = The number of the decision or certificate
+part-document-label = The number of the decision or certificate
+recognize-title = Recognize a father or a mother
+nationality-title = Record a change of nationality
+deregister-title = Delete a permanent residence
+annul-divorce-title = Annul a divorce
+annul-move-title = Annul the move that was recorded last
+annul-parent-title = Annul the link to a father or a mother
+annul-fact-title = Annul any fact, by its kind and number
+nationality-list-help = All nationalities from that day on, separated by commas
+nationality-list-label = All nationalities from that day on, separated by commas
+deregister-reason-help = The ground under article 24 of the law on residence
+deregister-reason-label = The ground under article 24 of the law on residence
+deregister-decision-help = The decision
+deregister-decision-label = The decision
+annul-move-temporary-help = It was a temporary residence
+annul-move-temporary-label = It was a temporary residence
+annul-fact-kind-help = The kind of the fact
+annul-fact-kind-label = The kind of the fact
+annul-fact-number-help = The number of the fact in the person's timeline
+annul-fact-number-label = The number of the fact in the person's timeline

@@ -51,3 +51,4 @@ group-household = Hộ gia đình
 inherited-title = Thông tin do hệ thống tự điền
 inherited-nothing = chưa có thông tin
 inherited-unreadable = Không đọc được những thông tin lấy theo cha mẹ. Hãy kiểm tra hồ sơ của trẻ.
+value-invalid-fact-number = phải là số nguyên từ 1 trở lên

@@ -203,3 +203,37 @@ revive-number-number-label = Số định danh đã hủy
 revive-number-number-hint = 12 chữ số
 revive-number-replace-help = Hủy số định danh đang dùng của người này
 revive-number-replace-label = Hủy số định danh đang dùng của người này
+
+## Events and annulments of facts
+
+part-person-help = Người liên quan: số định danh, số CMND hoặc uid=SỐ
+part-person-label = Người liên quan
+part-child-help = Người con: số định danh, số CMND hoặc uid=SỐ
+part-child-label = Người con
+part-mother-help = Người mẹ: số định danh, số CMND hoặc uid=SỐ
+part-mother-label = Người mẹ
+part-father-help = Người cha: số định danh, số CMND hoặc uid=SỐ
+part-father-label = Người cha
+part-on-help = Ngày có hiệu lực: 31/01/2026 hoặc 2026-01-31
+part-on-label = Ngày có hiệu lực
+part-document-help = Số quyết định hoặc trích lục
+part-document-label = Số quyết định hoặc trích lục
+recognize-title = Đăng ký nhận cha, mẹ, con
+nationality-title = Ghi việc thay đổi quốc tịch
+deregister-title = Xóa đăng ký thường trú
+annul-divorce-title = Hủy việc ghi ly hôn
+annul-move-title = Hủy lần chuyển nơi cư trú được ghi gần nhất
+annul-parent-title = Hủy quan hệ với cha hoặc mẹ
+annul-fact-title = Hủy một sự kiện theo loại và số thứ tự
+nationality-list-help = Tất cả quốc tịch từ ngày đó, cách nhau bằng dấu phẩy
+nationality-list-label = Tất cả quốc tịch từ ngày đó, cách nhau bằng dấu phẩy
+deregister-reason-help = Lý do theo Điều 24 Luật Cư trú
+deregister-reason-label = Lý do theo Điều 24 Luật Cư trú
+deregister-decision-help = Số quyết định
+deregister-decision-label = Số quyết định
+annul-move-temporary-help = Đó là lần đăng ký tạm trú
+annul-move-temporary-label = Đó là lần đăng ký tạm trú
+annul-fact-kind-help = Loại sự kiện
+annul-fact-kind-label = Loại sự kiện
+annul-fact-number-help = Số thứ tự của sự kiện trong dòng thời gian
+annul-fact-number-label = Số thứ tự của sự kiện trong dòng thời gian

@@ -116,3 +116,25 @@ annul-merge-no-history = the history no longer holds what the two records were b
 annul-merge-personal-id-in-use = the record that stayed uses the other's personal id by now: cancel it first, or revive its own
 revive-has-personal-id = the person has another personal id by now: say replace to cancel that one, or leave it
 revive-record-mismatch = the number says another gender or year of birth than the record: correct the record, or give a new number
+
+## Facts
+
+marriage-overlaps = another marriage of this person was in force on that date. If it had ended by then, record its divorce first
+divorce-already-recorded = this marriage has a divorce with another date. If that one is wrong, annul it first. If the couple married again, record that marriage first
+divorce-after-end = the marriage had ended before that date, by a death or a later marriage
+recognition-parent-required = a mother or a father is required
+recognition-has-parent = the child is linked to another person as this parent. If that is a mistake, annul it first
+deregistration-no-residence = has no permanent residence on that date
+annul-fact-not-recorded = the person has no such fact that an event recorded. List the person's facts, and annul one by its kind and number
+annul-fact-already-annulled = the fact that was recorded last is already annulled, on other grounds. List the person's facts, and annul another one by its kind and number
+record-contradicts-event = this contradicts a recorded marriage or change of nationality. Annul that event, or record another one
+annul-divorce-not-recorded = this marriage has no recorded divorce
+annul-fact-kind-required = must be a kind of fact
+annul-fact-divorce-only-marriage = applies only to a marriage
+annul-fact-relative-required = the parent or the child is required, unless the fact has a number
+annul-fact-no-relative = applies only to a marriage or a parentage
+credential-certificate-taken = another person holds a certificate with this number. Only spouses share one; otherwise both certificates need an issuing authority that tells them apart
+credential-several-holders = several people hold a certificate with this number: name the holder
+claim-date-attributes = only the marital status, physical status, nationality, and permanent or temporary residence can be verified for a date
+claim-date-values = the date must have a month and a day, and must not be in the future
+note-date-undetermined = the recorded dates do not establish the value on that day

@@ -116,3 +116,25 @@ annul-merge-no-history = lịch sử không còn lưu hai hồ sơ trước khi 
 annul-merge-personal-id-in-use = hồ sơ được giữ đang dùng số định danh của hồ sơ kia: hãy hủy số đó trước
 revive-has-personal-id = người này nay có số định danh khác: hãy đánh dấu mục hủy số đang dùng, hoặc giữ nguyên
 revive-record-mismatch = số này không phù hợp với giới tính hoặc năm sinh trong hồ sơ
+
+## Facts
+
+marriage-overlaps = vào ngày này, người này đang có quan hệ hôn nhân khác. Nếu quan hệ đó đã chấm dứt, hãy ghi việc ly hôn trước
+divorce-already-recorded = cuộc hôn nhân này đã được ghi ly hôn vào ngày khác. Nếu ngày đó sai, hãy hủy việc ly hôn trước. Nếu hai người đã kết hôn lại, hãy ghi việc kết hôn đó trước
+divorce-after-end = cuộc hôn nhân đã chấm dứt trước ngày này, do một bên chết hoặc kết hôn lần khác
+recognition-parent-required = cần có mẹ hoặc cha
+recognition-has-parent = người con đã có cha hoặc mẹ là người khác. Nếu đó là nhầm lẫn, hãy hủy trước
+deregistration-no-residence = không có nơi thường trú vào ngày này
+annul-fact-not-recorded = người này không có sự kiện nào như vậy. Hãy xem các sự kiện của người này, rồi hủy theo loại và số thứ tự
+annul-fact-already-annulled = sự kiện được ghi sau cùng đã bị hủy với căn cứ khác. Hãy xem các sự kiện của người này, rồi hủy sự kiện khác theo loại và số thứ tự
+record-contradicts-event = thông tin này trái với việc kết hôn hoặc thay đổi quốc tịch đã được ghi. Hãy hủy sự kiện đó, hoặc ghi một sự kiện khác
+annul-divorce-not-recorded = cuộc hôn nhân này chưa được ghi ly hôn
+annul-fact-kind-required = phải là một loại sự kiện
+annul-fact-divorce-only-marriage = chỉ áp dụng cho việc kết hôn
+annul-fact-relative-required = cần có cha, mẹ hoặc con, trừ khi có số thứ tự của sự kiện
+annul-fact-no-relative = chỉ áp dụng cho việc kết hôn hoặc quan hệ cha, mẹ, con
+credential-certificate-taken = người khác đã có giấy mang số này. Chỉ vợ chồng mới có chung một giấy; nếu không, cả hai giấy phải ghi cơ quan cấp khác nhau
+credential-several-holders = nhiều người có giấy mang số này: hãy nhập người được cấp
+claim-date-attributes = chỉ có thể xác thực theo ngày đối với tình trạng hôn nhân, tình trạng sống, quốc tịch, nơi thường trú và nơi tạm trú
+claim-date-values = ngày phải có đủ ngày, tháng và không được ở tương lai
+note-date-undetermined = các ngày đã ghi không đủ để xác định thông tin vào ngày đó

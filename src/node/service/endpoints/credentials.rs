@@ -29,7 +29,7 @@ service! {
         Ok(changed(Some(key), Change::Issue(status::required(it.credential, "credential")?)))
     };
     write update_credential(UpdateCredentialRequest) -> WriteResponse = |it| {
-        Ok(changed(None, Change::Update(status::required(it.credential, "credential")?)))
+        Ok(changed(it.holder, Change::Update(status::required(it.credential, "credential")?)))
     };
     write suspend_credential(CredentialStatusRequest) -> WriteResponse = |it| with(Suspended, it);
     write unsuspend_credential(CredentialStatusRequest) -> WriteResponse = |it| with(Valid, it);
@@ -45,7 +45,10 @@ fn changed(key: Option<PersonKey>, change: Change) -> Op {
 fn with(status: CredentialStatus, request: CredentialStatusRequest) -> Result<Op, Status> {
     let credential = Some(status::required(request.credential, "credential")?);
     let since = Some(status::required(request.since, "since")?);
-    Ok(changed(None, Change::Status(CredentialStatusChange { credential, status: status.into(), since })))
+    Ok(changed(
+        request.holder,
+        Change::Status(CredentialStatusChange { credential, status: status.into(), since }),
+    ))
 }
 
 service! {

@@ -14,12 +14,13 @@ use std::sync::Arc;
 
 use dancu_domain::command::{Alias, leads_to};
 use dancu_domain::date::day_in_viet_nam;
+use dancu_domain::facts::{self, Visible};
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::{Licence, Policies};
 use dancu_domain::protection::Veil;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    ConsentRecord, KeyResolution, PartialDate, Person, PersonField, PersonKey, RelatedPerson,
+    ConsentRecord, Fact, KeyResolution, PartialDate, Person, PersonField, PersonKey, RelatedPerson,
 };
 use dancu_proto::store::{GuessRow, PersonRow};
 use dancu_runtime::machine::now_ms;
@@ -287,6 +288,7 @@ impl Records {
         }
     }
 
+    /// The only method whose rows have facts that the caller may get.
     pub fn history(
         &self,
         uid: u64,
@@ -307,9 +309,29 @@ impl Records {
             {
                 more = false;
             }
-            versions.extend(self.without(&hidden, row));
+            let facts = self.facts(&row, &hidden)?;
+            versions.extend(self.without(&hidden, row).map(|row| PersonRow { facts, ..row }));
         }
         Ok((versions, more))
+    }
+
+    /// The facts of a version as the caller gets them, including the opening facts. Statistics count only the stored ones.
+    fn facts(&self, row: &PersonRow, hidden: &Hidden) -> Result<Vec<Fact>, ReadError> {
+        if self.veils_counts() {
+            return Ok(hidden.veil.over_counted(row.clone()).facts);
+        }
+        let all = facts::of_row(row);
+        let is_hidden_link = |uid| hidden.links.contains(&uid);
+        let mut visible =
+            Visible::of((&all, row.written_at_ms), hidden.veil, |uid, _| self.veil(uid), is_hidden_link)?
+                .facts;
+        visible
+            .retain(|fact| !fact.relative.as_ref().is_some_and(|it| hidden.stated.contains(&it.personal_id)));
+        let Sight::Through(people) = &self.sight else { return Ok(visible) };
+        if visible != all {
+            people.lock().extend(row.person.as_ref().map(|person| person.uid));
+        }
+        Ok(all)
     }
 }
 

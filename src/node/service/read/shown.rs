@@ -1,8 +1,9 @@
 //! Prepares a record for the caller. Removes the documents that the caller may not see, and converts addresses to the
 //! administrative units that the caller requested: those from before or after the reorganization of July 2025.
 
+use dancu_domain::fields::Fields;
 use dancu_domain::units;
-use dancu_proto::registry::{Person, ReadOptions, UnitEdition};
+use dancu_proto::registry::{Fact, PartialDate, Person, ReadOptions, UnitEdition};
 use dancu_proto::store::PersonRow;
 use tonic::Status;
 
@@ -23,6 +24,16 @@ impl LicensedView {
     /// See [`StateView::keeps_versions_before`](crate::raft::StateView::keeps_versions_before).
     pub fn keeps_versions_before(&self, revision: u64) -> bool {
         self.state.keeps_versions_before(revision)
+    }
+
+    /// The facts and the birth date of a person whom this view has returned.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn facts(&self, uid: u64) -> Result<(Vec<Fact>, Option<PartialDate>), Status> {
+        let read = self.state.clone().of_fields(Fields::ALL).history(uid, 0, 1, usize::MAX);
+        let row = read.map_err(|error| self.failed(&error))?.0.pop().unwrap_or_default();
+        Ok((row.facts, row.person.and_then(|person| person.birth_date)))
     }
 
     /// The versions of a record: see [`StateView::history`](crate::raft::StateView::history).

@@ -114,7 +114,7 @@ mod tests {
             written_at_ms: 5,
             written_by: Some(context()),
             level: 3,
-            annuls: None,
+            ..PersonRow::default()
         }
     }
 
@@ -135,7 +135,7 @@ mod tests {
         let part = decode(&row.to_value(), fields).unwrap();
         assert_eq!(
             part,
-            PersonRow { person: Some(expected), written_at_ms: 5, written_by: None, level: 3, annuls: None }
+            PersonRow { person: Some(expected), written_at_ms: 5, level: 3, ..PersonRow::default() }
         );
         assert_eq!(decode(&row.to_value(), Fields::ALL).unwrap(), row);
     }

@@ -48,3 +48,28 @@ history-item-added = new { $name }: { $value }
 history-item-removed = no longer { $name }: { $value }
 # A relative whose name is not known.
 history-record = record { $uid }
+history-annulled-fact = a fact
+
+## Facts
+
+facts-column-since = since
+facts-column-until = until
+facts-column-fact = fact
+facts-column-value = value
+facts-column-end = ended by
+facts-column-source = source
+facts-annulled = ANNULLED
+facts-no-residence = none: the registration was deleted
+facts-opening = came with the record
+facts-corrected = corrected: { $source }
+facts-end-annulled = that end was ANNULLED: { $source }
+facts-end-divorce = divorce
+facts-end-death = death
+facts-end-spouse-death = death of the spouse
+facts-end-remarriage = not recorded; a spouse married again
+facts-end-succeeded = the next one
+facts-end-deregistration = deregistration
+facts-end-term = its term
+facts-end-adoption = adoption
+facts-end-removed = an update
+facts-end-replaced = replaced by an event

@@ -48,3 +48,28 @@ history-item-added = thêm { $name }: { $value }
 history-item-removed = không còn { $name }: { $value }
 # A relative whose name is not known.
 history-record = hồ sơ { $uid }
+history-annulled-fact = một sự kiện
+
+## Facts
+
+facts-column-since = từ ngày
+facts-column-until = đến ngày
+facts-column-fact = sự kiện
+facts-column-value = nội dung
+facts-column-end = chấm dứt do
+facts-column-source = nguồn
+facts-annulled = ĐÃ HỦY
+facts-no-residence = không có: đã xóa đăng ký
+facts-opening = có sẵn trong hồ sơ
+facts-corrected = đã sửa: { $source }
+facts-end-annulled = việc chấm dứt đó ĐÃ BỊ HỦY: { $source }
+facts-end-divorce = ly hôn
+facts-end-death = chết
+facts-end-spouse-death = vợ hoặc chồng chết
+facts-end-remarriage = chưa ghi; một bên đã kết hôn lần khác
+facts-end-succeeded = sự kiện tiếp theo
+facts-end-deregistration = xóa đăng ký
+facts-end-term = hết thời hạn
+facts-end-adoption = nuôi con nuôi
+facts-end-removed = cập nhật hồ sơ
+facts-end-replaced = được thay bằng sự kiện khác

@@ -7,7 +7,8 @@ use dancu_domain::date::{surely_before, years_after};
 use dancu_domain::law::{ADOPTED_BY_KIN_UNDER, MAN_MARRIES, WOMAN_MARRIES};
 use dancu_forms::Form;
 use dancu_proto::registry::{
-    Gender, KeyResolution, MaritalStatus, PartialDate, Person, PersonStatus, RelationKind, Standing,
+    Gender, KeyResolution, MaritalStatus, PartialDate, Person, PersonStatus, RelatedPerson, RelationKind,
+    Standing,
 };
 use dancu_ui::language::tr;
 use maud::{Markup, html};
@@ -84,14 +85,24 @@ impl Subject<'_> {
         let is_present = !is_dead && self.standing != Standing::Missing;
         let has_spouse = person.relations.iter().any(|relative| relative.kind() == RelationKind::Spouse);
         let is_married = has_spouse || person.marital_status() == MaritalStatus::Married;
+        let is_linked_parent = |it: &RelatedPerson| {
+            it.person_uid != 0 && matches!(it.kind(), RelationKind::Father | RelationKind::Mother)
+        };
         let marriage_age = if person.gender() == Gender::Male { MAN_MARRIES } else { WOMAN_MARRIES };
         match kind {
-            // An inactive record cannot be changed.
+            "annul-death" if is_dead => true,
+            // An inactive record cannot be changed, except by these.
             _ if self.standing == Standing::Inactive || person.person_status() == PersonStatus::Inactive => {
-                false
+                !is_dead && matches!(kind, "death" | "nationality" | "deregister")
             }
             "birth" => !is_dead && !self.is_under(MIN_PARENT_AGE),
-            "death" | "move" | "contact" => !is_dead,
+            "death" | "move" | "contact" | "nationality" => !is_dead,
+            "deregister" => !is_dead && person.permanent_residence.is_some(),
+            "annul-divorce" => person.marital_status() == MaritalStatus::DivorcedOrWidowed,
+            "annul-move" => {
+                person.permanent_residence_since.is_some() || !person.temporary_residences.is_empty()
+            }
+            "annul-parent" => person.relations.iter().any(is_linked_parent),
             "marriage" => is_present && !is_married && !self.is_under(marriage_age),
             "divorce" => !is_dead && is_married,
             "adoption" => is_present,
@@ -116,7 +127,10 @@ impl Subject<'_> {
             "adoption" if self.is_under(ADOPTED_BY_KIN_UNDER) => vec![("child", key)],
             "birth" | "adoption" if !matches!(person.gender(), Gender::Male | Gender::Female) => return None,
             "birth" | "adoption" => self.with_spouse(key, ["father", "mother"]),
-            "marriage" | "divorce" | "annul-marriage" => self.with_spouse(key, ["one", "other"]),
+            "marriage" | "divorce" | "annul-marriage" | "annul-divorce" => {
+                self.with_spouse(key, ["one", "other"])
+            }
+            "recognize" | "annul-parent" => vec![("child", key)],
             "contact" => contacts::entries(key, person),
             "annul-death" if self.standing == Standing::Missing => {
                 vec![("id", key), ("missing", "true".to_owned())]
@@ -142,8 +156,6 @@ impl Subject<'_> {
 
 #[cfg(test)]
 mod tests {
-    use dancu_proto::registry::RelatedPerson;
-
     use super::*;
 
     /// The events that are offered, each with the fields that it fills in.
@@ -203,15 +215,22 @@ mod tests {
         use Gender::{Female, Male};
         use Standing::{Alive, Deceased, Inactive, Missing};
         for (gender, born, standing, expected) in [
-            (Female, "2026-06-10", Alive, "death adoption move correct number contact merge"),
-            (Male, "2007-01-01", Alive, "birth death adoption move correct number contact merge"),
-            (Female, "2007-01-01", Alive, "birth death marriage adoption move correct number contact merge"),
-            (Female, "1990", Missing, "birth death move correct number contact merge annul-death"),
-            (Female, "1990", Deceased, "correct number merge annul-death"),
-            (Female, "1990", Inactive, ""),
+            (Female, "2026-06-10", Alive, "death adoption move correct recognize nationality"),
+            (Male, "2007-01-01", Alive, "birth death adoption move correct recognize nationality"),
+            (Female, "2007-01-01", Alive, "birth death marriage adoption move correct recognize nationality"),
+            (Female, "1990", Missing, "birth death move correct recognize nationality annul-death"),
+            (Female, "1990", Deceased, "correct recognize annul-death"),
+            (Female, "1990", Inactive, "death nationality deregister"),
         ] {
             let offered = offered(&person(gender, born), standing, 0);
-            let kinds: Vec<&str> = offered.iter().filter_map(|event| event.split(' ').next()).collect();
+            let mut kinds: Vec<&str> = offered.iter().filter_map(|event| event.split(' ').next()).collect();
+            let is_any = |kind: &mut &str| ["number", "contact", "merge", "annul-fact"].contains(kind);
+            let general = match standing {
+                Inactive => 0,
+                Deceased => 3,
+                _ => 4,
+            };
+            assert_eq!(kinds.extract_if(.., is_any).count(), general, "{born} {standing:?}");
             assert_eq!(kinds.join(" "), expected, "{born} {standing:?}");
         }
     }

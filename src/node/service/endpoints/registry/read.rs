@@ -1,7 +1,7 @@
 //! ReadPerson, BatchReadPersons and ReadPersonHistory, which return whole records by key.
 
 use dancu_domain::policy::Licence;
-use dancu_domain::validate;
+use dancu_domain::{facts, validate};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     BatchReadPersonsRequest, BatchReadPersonsResponse, Operation, PersonKey, PersonResult, PersonVersion,
@@ -112,6 +112,7 @@ fn fitting(
             written_by: row.written_by,
             annuls: row.annuls,
             created: false,
+            facts: facts::listed(&row.facts),
         });
     }
     let cut = versions.len() < total;

@@ -4,8 +4,8 @@
 use dancu_domain::policy::Licence;
 use dancu_domain::{date, matching, validate};
 use dancu_proto::registry::{
-    AttributeVerdict, BatchVerifyRequest, BatchVerifyResponse, Claim, GuessBudget, Person, Rejection,
-    Subject, SubjectResult, Verdict, VerifyRequest, VerifyResponse,
+    AttributeVerdict, BatchVerifyRequest, BatchVerifyResponse, Claim, GuessBudget, Operation, Person,
+    Rejection, Subject, SubjectResult, Verdict, VerifyRequest, VerifyResponse,
 };
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
@@ -193,7 +193,8 @@ pub fn compare_within_budget(
     if let Err(refused) = view.has_guesses_left(person.uid)? {
         return Ok(Err(refused));
     }
-    let (verdicts, all_match) = compare(view, person, claims);
+    let verdicts = compare(view, person, claims)?;
+    let all_match = verdicts.iter().all(is_match);
     let mut wrong = FailedAttempts::default();
     if verdicts.iter().any(|verdict| verdict.verdict() == Verdict::NoMatch) {
         match view.earlier_attempts(person.uid)? {
@@ -204,32 +205,38 @@ pub fn compare_within_budget(
     Ok(Ok((verdicts, all_match, wrong)))
 }
 
-/// Returns the verdicts in the order of the claims, and whether all are MATCH. Claims that the agency may not verify are excluded
-/// from the comparison, because name parts are compared jointly and could leak information about those claims.
-fn compare(view: &LicensedView, person: &Person, claims: &[Claim]) -> (Vec<AttributeVerdict>, bool) {
+/// Returns the verdicts in the order of the claims. Claims that the agency may not verify are excluded from the comparison, because
+/// name parts are compared jointly and could leak information about those claims.
+fn compare(view: &LicensedView, person: &Person, claims: &[Claim]) -> Result<Vec<AttributeVerdict>, Status> {
     let (licence, level) = (view.licence(), view.level());
     let weakest = |attribute| licence.weakest(attribute).unwrap_or_default();
-    let today = Some(date::day_in_viet_nam(now_ms()));
-    let verdicts = if claims.iter().all(|claim| licence.permits(claim)) {
-        matching::verify_on(person, claims, &weakest, level, today)
-    } else {
-        let permitted: Vec<Claim> = claims.iter().filter(|claim| licence.permits(claim)).cloned().collect();
-        let mut judged = matching::verify_on(person, &permitted, &weakest, level, today).into_iter();
-        let verdict = |claim: &Claim| match licence.permits(claim) {
-            true => judged.next().unwrap_or_default(),
-            false => {
-                let denied = licence.may_verify(&[claim.attribute()], "").err().unwrap_or_default();
-                AttributeVerdict {
-                    attribute: claim.attribute,
-                    verdict: Verdict::NotPermitted.into(),
-                    note: denied.detail,
-                    localizable: denied.localizable.map(|boxed| *boxed),
-                    ..AttributeVerdict::default()
-                }
-            }
-        };
-        claims.iter().map(verdict).collect()
+    let today = date::day_in_viet_nam(now_ms());
+    let is_plain = |claim: &Claim| claim.on.is_none() && licence.permits(claim);
+    if claims.iter().all(is_plain) {
+        return Ok(matching::verify_on(person, claims, &weakest, level, Some(today)));
+    }
+    let plain: Vec<Claim> = claims.iter().filter(|claim| is_plain(claim)).cloned().collect();
+    let mut judged = matching::verify_on(person, &plain, &weakest, level, Some(today)).into_iter();
+    let needs_facts = claims.iter().any(|claim| claim.on.is_some() && licence.permits(claim));
+    let (facts, born) = if needs_facts { view.facts(person.uid)? } else { Default::default() };
+    let verdict = |claim: &Claim| match claim.on {
+        _ if !licence.permits(claim) => not_permitted(licence, claim),
+        Some(_) => matching::verify_past((&facts, born), claim, &weakest, level, &today),
+        None => judged.next().unwrap_or_default(),
     };
-    let all_match = verdicts.iter().all(is_match);
-    (verdicts, all_match)
+    Ok(claims.iter().map(verdict).collect())
+}
+
+fn not_permitted(licence: &Licence, claim: &Claim) -> AttributeVerdict {
+    let denied =
+        licence.may_verify(&[claim.attribute()], "").and_then(|()| licence.may(Operation::History, ""));
+    let denied = denied.err().unwrap_or_default();
+    AttributeVerdict {
+        attribute: claim.attribute,
+        verdict: Verdict::NotPermitted.into(),
+        note: denied.detail,
+        localizable: denied.localizable.map(|boxed| *boxed),
+        on: claim.on,
+        ..AttributeVerdict::default()
+    }
 }

@@ -1,15 +1,16 @@
 //! VerifyCredential, which checks whether a document is in force and whether the caller's claims about its holder are true.
 
 use dancu_domain::card::{self, Card};
+use dancu_domain::command::Alias;
 use dancu_domain::date::surely_before;
 use dancu_domain::policy::{Licence, budget};
 use dancu_domain::{credential, validate};
 use dancu_messages::{Message, api};
-use dancu_proto::error::localizable;
+use dancu_proto::error::{localizable, reject};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AttributeVerdict, Claim, Credential, CredentialKey, CredentialType, CredentialVerdict, ErrorReason,
-    Operation, PartialDate, Verdict, VerifyCredentialRequest, VerifyCredentialResponse, claim,
+    Operation, PartialDate, Rejection, Verdict, VerifyCredentialRequest, VerifyCredentialResponse, claim,
 };
 use tonic::Status;
 
@@ -49,7 +50,7 @@ pub async fn verify(
     let licence = view.licence();
     keys.retain(|key| licence.may_check(key.r#type, field).is_ok());
     request.holder_claims.splice(..0, card_claims.into_iter().filter(|claim| licence.permits(claim)));
-    let found = best_candidate(call, &view, &keys, request.issued_on.as_ref(), &on).await?;
+    let found = best_candidate(call, &view, &keys, request, &on).await?;
     let is_found = |key: &CredentialKey| found.as_ref().is_none_or(|it| it.document.r#type == key.r#type);
     request.credential = keys.into_iter().find(is_found);
     let (mut response, wrong) = match found {
@@ -90,12 +91,12 @@ async fn best_candidate(
     call: &Lookup,
     view: &LicensedView,
     keys: &[CredentialKey],
-    issued_on: Option<&PartialDate>,
+    request: &VerifyCredentialRequest,
     on: &PartialDate,
 ) -> Result<Option<Candidate>, Status> {
-    let mut candidates = Vec::new();
+    let (issued_on, mut candidates) = (request.issued_on.as_ref(), Vec::new());
     for key in keys {
-        let holder = match call.person(view, &Key::Credential(key.clone()).into(), "credential").await? {
+        let holder = match holder(call, view, key, request).await? {
             Ok(holder) => holder,
             Err(missing) if missing.reason() == ErrorReason::PersonNotFound => continue,
             Err(other) => return Err(view.refusal(&other)),
@@ -110,6 +111,38 @@ async fn best_candidate(
     Ok(candidates
         .into_iter()
         .min_by_key(|it| misfit(it.verdict, it.document.issued_on.as_ref() == issued_on)))
+}
+
+/// Looks up the holder of a document. A birth or marriage certificate may have several, among whom the request must choose unless
+/// they are a couple about whom it claims nothing.
+async fn holder(
+    call: &Lookup,
+    view: &LicensedView,
+    key: &CredentialKey,
+    request: &VerifyCredentialRequest,
+) -> Result<Result<ResolvedPerson, Rejection>, Status> {
+    if let Some(holder) = &request.holder {
+        validate::key(Some(holder), "holder")?;
+        let not_held = || reject(ErrorReason::PersonNotFound, "holder", api::READ_PERSON_NOT_FOUND);
+        let found = call.person(view, holder, "holder").await?;
+        return Ok(found.and_then(|it| {
+            it.person.credential(key.r#type, &key.number).is_some().then_some(it).ok_or_else(not_held)
+        }));
+    }
+    let found = call.person(view, &Key::Credential(key.clone()).into(), "credential").await?;
+    if !found.as_ref().is_err_and(|why| why.reason() == ErrorReason::AmbiguousKey) {
+        return Ok(found);
+    }
+    let holders =
+        view.visible_holders(&Alias::Credential { kind: key.r#type, number: key.number.clone() })?;
+    let held: Vec<_> =
+        holders.iter().filter_map(|holder| holder.credential(key.r#type, &key.number)).collect();
+    let is_one = request.holder_claims.is_empty()
+        && held.iter().all(|it| credential::is_same_certificate(it, held[0]));
+    match holders.first().filter(|_| is_one) {
+        Some(first) => view.person(&Key::PersonUid(first.uid).into(), "credential"),
+        None => Ok(Err(reject(ErrorReason::AmbiguousKey, "holder", api::CREDENTIAL_SEVERAL_HOLDERS))),
+    }
 }
 
 /// Ranks a candidate; the lowest rank wins. REPLACED outranks a document that merely does not contradict the date. Otherwise a lost

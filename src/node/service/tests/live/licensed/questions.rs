@@ -89,6 +89,25 @@ fn subject(of: &About) -> Subject {
     Subject { key: by_uid(of.uid), claims: vec![claim], ..Subject::default() }
 }
 
+/// A verification of claims about a day in the past.
+fn about_the_past(of: &About, key: Option<PersonKey>, options: Option<ReadOptions>) -> Vec<u8> {
+    let home = || claim::Value::Address(of.like.permanent_residence.clone().unwrap_or_default());
+    let claims = [
+        (Attribute::PermanentResidence, home()),
+        (Attribute::TemporaryResidence, home()),
+        (Attribute::Nationality, claim::Value::Text("VN".into())),
+    ];
+    let on = Some(PartialDate { year: 2021, ..TODAY });
+    let claim = |(attribute, value): (Attribute, _)| Claim {
+        attribute: attribute.into(),
+        value: Some(value),
+        on,
+        ..Claim::default()
+    };
+    let subject = Some(Subject { key, claims: claims.map(claim).into(), ..Subject::default() });
+    VerifyRequest { context: fresh(), subject, receipt: false, options }.encode_to_vec()
+}
+
 /// A verification that asks for a receipt.
 pub fn with_receipt(of: &About) -> VerifyRequest {
     VerifyRequest { context: fresh(), subject: Some(subject(of)), receipt: true, options: None }
@@ -102,6 +121,7 @@ fn verifications(of: &About) -> Vec<Question> {
     vec![
         ("Verification/Verify", verify().encode_to_vec()),
         ("Verification/Verify", with_receipt(of).encode_to_vec()),
+        ("Verification/Verify", about_the_past(of, key(), None)),
         ("Verification/BatchVerify", BatchVerifyRequest { context: fresh(), subjects: vec![subject()], options: None }.encode_to_vec()),
         ("Verification/VerifyStream", VerifyStreamRequest { sequence: 1, request: Some(verify()) }.encode_to_vec()),
         ("Verification/VerifyIdentifierLink", VerifyIdentifierLinkRequest { context: fresh(), old_id_number: "271450001".into(), personal_id: unknown(), ..Default::default() }.encode_to_vec()),
@@ -143,11 +163,11 @@ fn papers(of: &About) -> Vec<Question> {
     let number = || format!("P{:06}", of.uid);
     let card = || Some(CredentialKey { r#type: CredentialType::Passport.into(), number: number() });
     let paper = || Some(Credential { r#type: CredentialType::Passport.into(), number: number(), issued_on: Some(TODAY), ..Credential::default() });
-    let status = || CredentialStatusRequest { context: fresh(), credential: card(), since: Some(TODAY) }.encode_to_vec();
+    let status = || CredentialStatusRequest { context: fresh(), credential: card(), since: Some(TODAY), holder: None }.encode_to_vec();
     let eid = || ReadEidRequest { context: fresh(), key: key(), options: None }.encode_to_vec();
     vec![
         ("Credentials/IssueCredential", IssueCredentialRequest { context: fresh(), key: key(), credential: paper() }.encode_to_vec()),
-        ("Credentials/UpdateCredential", UpdateCredentialRequest { context: fresh(), credential: paper() }.encode_to_vec()),
+        ("Credentials/UpdateCredential", UpdateCredentialRequest { context: fresh(), credential: paper(), holder: None }.encode_to_vec()),
         ("Credentials/SuspendCredential", status()),
         ("Credentials/UnsuspendCredential", status()),
         ("Credentials/ReadCredentials", ReadCredentialsRequest { context: fresh(), key: key(), options: None }.encode_to_vec()),
@@ -171,6 +191,8 @@ fn events(of: &About) -> Vec<Question> {
     let place = Some(NewPersonalId { place_code: "001".into() });
     let home = Some(Address { unit_code: "01".into(), unit_edition: UnitEdition::V34.into(), ..Address::default() });
     let movers = vec![Mover { person: key(), household_role: 0 }];
+    let moves = |kind: ResidenceKind, since| Life::Move(Move { movers: movers.clone(), to: home.clone(), kind: kind.into(), since, ..Move::default() });
+    let annuls = |kind: FactKind, number, relative| Life::AnnulFact(AnnulFact { person: key(), kind: kind.into(), number, relative, grounds: grounds(), ..AnnulFact::default() });
     // A death in 1850 is always rejected.
     let impossible = Life::Death(Death { person: other(), on: day(1850), missing: false });
     let events = [
@@ -180,7 +202,17 @@ fn events(of: &About) -> Vec<Question> {
         Life::Divorce(Divorce { one: key(), other: None, on: day(2025) }),
         Life::Adoption(Adoption { child: key(), father: other(), ..Adoption::default() }),
         Life::Birth(Birth { child, mother: key(), ..Birth::default() }),
-        Life::Move(Move { movers, to: home, kind: ResidenceKind::Current.into(), ..Move::default() }),
+        moves(ResidenceKind::Current, None),
+        moves(ResidenceKind::Permanent, day(2015)),
+        moves(ResidenceKind::Temporary, day(2025)),
+        Life::Recognition(Recognition { child: key(), mother: other(), father: None, on: day(2025) }),
+        Life::NationalityChange(NationalityChange { person: key(), nationalities: vec!["FR".into()], on: day(2025) }),
+        Life::Deregistration(Deregistration { person: key(), on: day(2015), grounds: grounds() }),
+        annuls(FactKind::PermanentResidence, 0, None),
+        annuls(FactKind::PermanentResidence, 2, None),
+        annuls(FactKind::Parentage, 0, other()),
+        annuls(FactKind::Parentage, 2, None),
+        annuls(FactKind::Marriage, 1, None),
         Life::Correction(Correction { person: key(), gender: Gender::Female.into(), new_personal_id: place, ..Correction::default() }),
         Life::AnnulDeath(AnnulDeath { person: key(), grounds: grounds(), missing: true, ..AnnulDeath::default() }),
         Life::AnnulMarriage(AnnulMarriage { one: key(), other: None, grounds: grounds() }),
@@ -252,6 +284,7 @@ pub fn probes(of: &About, probe: &Probe<'_>) -> Vec<Question> {
     vec![
         ("Verification/Verify", verify(false).encode_to_vec()),
         ("Verification/Verify", verify(true).encode_to_vec()),
+        ("Verification/Verify", about_the_past(of, key(), options)),
         ("Verification/BatchVerify", BatchVerifyRequest { context: fresh(), subjects: vec![subject()], options }.encode_to_vec()),
         ("Verification/VerifyStream", VerifyStreamRequest { sequence: 1, request: Some(verify(false)) }.encode_to_vec()),
         ("Verification/VerifyIdentifierLink", VerifyIdentifierLinkRequest { context: fresh(), old_id_number: probe.number.into(), personal_id: personal_id(), options, receipt: true }.encode_to_vec()),

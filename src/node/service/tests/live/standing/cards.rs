@@ -81,6 +81,7 @@ async fn lost_card_fails_after_it_has_been_replaced() {
         context: Some(context("lost")),
         credential: card_key(1),
         since: Some(later),
+        holder: None,
     };
     credentials.revoke_credential(revoke).await.unwrap();
     let credential = Some(Credential { expires_on, ..card(1, CredentialType::IdentityCard, later) });
@@ -129,7 +130,12 @@ async fn past_view_does_not_vouch_for_a_day_after_the_record_changed() {
     };
     assert_eq!(verdicts().await, [InForce; 3]);
     let since = Some(CHECKED_ON);
-    let revoke = CredentialStatusRequest { context: Some(context("lost")), credential: card_key(1), since };
+    let revoke = CredentialStatusRequest {
+        context: Some(context("lost")),
+        credential: card_key(1),
+        since,
+        holder: None,
+    };
     CredentialsClient::new(channel()).revoke_credential(revoke).await.unwrap();
     assert_eq!(verdicts().await, [InForce, Undetermined, Undetermined]);
     registry.server.shutdown().await;

@@ -63,7 +63,9 @@ fn living_somewhere(person: Person, file: &str, random: &mut ChaCha8Rng) -> Pers
     let (residence_file_no, role) = households.choose(random).unwrap().clone();
     let stay = stay.map(|stay| TemporaryResidence { address: Some(stay), since: None, until: None });
     let document = format!("CT08 {}", random.random_range(0..3));
+    let since = PartialDate { year: random.random_range(2010..2021), ..TODAY };
     Person {
+        permanent_residence_since: permanent_residence.as_ref().map(|_| since),
         permanent_residence,
         current_residence,
         temporary_residences: Vec::from_iter(stay),

@@ -3,18 +3,18 @@
 use dancu_messages::api;
 use dancu_proto::registry::{AnnulMarriage, AnnulledKind, ErrorReason, MaritalStatus, Person, RelationKind};
 
-use super::super::drafts::Drafts;
-use super::super::links::{is_link, linked, relation, remove};
-use super::super::{Step, Stop, View, household, is_stated_spouse};
-use super::annulment;
 use super::history::{Change, Wedding, begins_married, change, wedding};
+use crate::command::annul::annulment;
+use crate::command::drafts::Drafts;
+use crate::command::links::{is_link, linked, relation, remove};
+use crate::command::{Step, Stop, View, household, is_stated_spouse};
 use crate::level::STANDING;
 
 const ONE: &str = "annul_marriage.one";
 const OTHER: &str = "annul_marriage.other";
 
 /// Records the annulment. The marriage may have ended since.
-pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &AnnulMarriage) -> Step<V> {
+pub(in crate::command) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &AnnulMarriage) -> Step<V> {
     let one = people.name(annul.one.as_ref(), ONE, ONE)?;
     let other = match &annul.other {
         // The spouse's record may be out of use.

@@ -1,0 +1,286 @@
+//! Makes the facts agree with a record that a write has edited directly. Applied to no facts, this yields the opening facts.
+//!
+//! | the record has | change |
+//! |---|---|
+//! | a new relative, home, stay or death | record |
+//! | lost a relative or a stay, or is no longer missing | end; annul, if the write is an annulment or a merge |
+//! | another date, spelling, household or nationality | correct |
+//! | lost the death | annul |
+//!
+//! An undated address that its own agency replaces on the day on which it was recorded has no period, so it is corrected too.
+
+use dancu_proto::registry::{
+    EndCause, Fact, FactEnd, FactKind, FactSource, MaritalStatus, PartialDate, Person, PhysicalStatusKind,
+    RelatedPerson, RelationKind, WriteKind,
+};
+
+use super::period::{end_of, term};
+use super::{Topic, last, new, project, record_at, valid};
+use crate::consistency::is_same_home;
+use crate::date::{day_in_viet_nam, surely_before};
+
+/// Changes the facts so that they project to this record.
+pub(crate) fn translate(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
+    Topic::ALL.into_iter().for_each(|topic| topic.translate(facts, person, source));
+}
+
+impl Topic {
+    pub(super) fn translate(self, facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
+        match self {
+            Self::Life => life(facts, person, source),
+            Self::Marriage => {
+                relatives(facts, self, person, source);
+                marital_status(facts, person, source);
+            }
+            Self::Parentage => relatives(facts, self, person, source),
+            Self::Home => home(facts, person, source),
+            Self::Stays => stays(facts, person, source),
+            Self::Nationality => nationality(facts, person, source),
+        }
+    }
+}
+
+/// Edits a fact, and notes the correction if that changes it.
+pub(crate) fn correct(fact: &mut Fact, source: &FactSource, edit: impl FnOnce(&mut Fact)) {
+    let before = fact.clone();
+    edit(fact);
+    if *fact != before && fact.recorded.as_ref() != Some(source) && fact.corrected.as_ref() != Some(source) {
+        fact.corrected = Some(source.clone());
+        if fact.kind() == FactKind::PermanentResidence {
+            fact.undo.get_or_insert_default().former_role = before.household_role;
+        }
+    }
+}
+
+/// Records an end of a fact.
+pub(crate) fn end(fact: &mut Fact, cause: EndCause, on: Option<PartialDate>, source: &FactSource) {
+    fact.ends.push(FactEnd { cause: cause.into(), on, recorded: Some(source.clone()), annulled: None });
+}
+
+fn append(facts: &mut Vec<Fact>, fact: Fact, source: &FactSource) -> usize {
+    record_at(facts, facts.len(), fact, source)
+}
+
+/// Ends or annuls a fact whose value the record has lost.
+fn remove(fact: &mut Fact, cause: EndCause, source: &FactSource) {
+    use WriteKind::{AnnulDeath, AnnulFact, AnnulMarriage, AnnulMerge, Merge};
+    match source.write() {
+        AnnulDeath | AnnulMarriage | AnnulMerge | AnnulFact | Merge if cause != EndCause::Replaced => {
+            fact.annulled = Some(source.clone());
+        }
+        WriteKind::Adoption => end(fact, EndCause::Adoption, None, source),
+        _ => end(fact, cause, None, source),
+    }
+}
+
+fn life(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
+    let status = project::physical_status_in(person);
+    if project::physical_status(facts) == status {
+        return;
+    }
+    if !person.is_dead()
+        && let Some(death) = last(facts, FactKind::Death)
+    {
+        facts[death].annulled = Some(source.clone());
+    }
+    let kind = match status.map(|status| status.kind()) {
+        Some(PhysicalStatusKind::Deceased) => FactKind::Death,
+        _ => FactKind::Missing,
+    };
+    let held = last(facts, kind).filter(|held| end_of(facts, &facts[*held]).is_none());
+    match (held, status) {
+        (Some(held), Some(status)) => correct(&mut facts[held], source, |fact| fact.since = status.since),
+        (Some(held), None) => remove(&mut facts[held], EndCause::Removed, source),
+        (None, Some(status)) => drop(append(facts, new(kind, status.since), source)),
+        (None, None) => {}
+    }
+}
+
+fn relatives(facts: &mut Vec<Fact>, topic: Topic, person: &Person, source: &FactSource) {
+    let shown = facts.iter().enumerate().filter(|(_, fact)| Topic::of(fact) == topic);
+    let shown: Vec<_> = shown.filter_map(|(at, fact)| Some((at, project::relative(facts, fact)?))).collect();
+    let is_new = |it: &&RelatedPerson| {
+        project::topic_of(it) == Some(topic) && shown.iter().all(|(_, held)| held != *it)
+    };
+    let mut added: Vec<_> = person.relations.iter().filter(is_new).collect();
+    let stays_married = person.marital_status() == MaritalStatus::Married;
+    for (position, lost) in shown.iter().filter(|(_, held)| !person.relations.contains(held)) {
+        let fact = &mut facts[*position];
+        let successor = added.iter().position(|it| it.kind == lost.kind);
+        match successor {
+            Some(it) if is_same_relative(lost, added[it], source) => {
+                let relative = added.remove(it);
+                correct(fact, source, |fact| set_relative(fact, relative));
+            }
+            Some(it) if lost.person_uid == 0 && added[it].person_uid != 0 => {
+                remove(fact, EndCause::Replaced, source);
+            }
+            None if topic == Topic::Marriage && lost.person_uid == 0 && stays_married => {
+                correct(fact, source, |fact| fact.relative = None);
+            }
+            _ => remove(fact, EndCause::Removed, source),
+        }
+    }
+    for relative in added {
+        let kind = if topic == Topic::Marriage { FactKind::Marriage } else { FactKind::Parentage };
+        let mut fact = new(kind, None);
+        set_relative(&mut fact, relative);
+        if relative.kind() == RelationKind::SpouseUntilDeath {
+            // Only a merge adds such a link. The marriage must not end the survivor's own.
+            end(
+                &mut fact,
+                if person.is_dead() { EndCause::Death } else { EndCause::SpouseDeath },
+                None,
+                source,
+            );
+            record_at(facts, 0, fact, source);
+        } else if let Some(unnamed) = unnamed_marriage(facts).filter(|_| topic == Topic::Marriage) {
+            correct(&mut facts[unnamed], source, |fact| set_relative(fact, relative));
+        } else {
+            append(facts, fact, source);
+        }
+    }
+}
+
+/// Whether two relations of one kind are versions of one fact.
+fn is_same_relative(old: &RelatedPerson, new: &RelatedPerson, source: &FactSource) -> bool {
+    match (old.person_uid, new.person_uid) {
+        (0, 0) => old.kind() != RelationKind::Spouse || old.name == new.name || old.since == new.since,
+        (0, _) | (_, 0) => false,
+        (old, new) => old == new || matches!(source.write(), WriteKind::Merge | WriteKind::AnnulMerge),
+    }
+}
+
+fn set_relative(fact: &mut Fact, relative: &RelatedPerson) {
+    let mut relative = relative.clone();
+    match relative.kind() {
+        RelationKind::Spouse => fact.since = relative.since.take(),
+        RelationKind::SpouseUntilDeath => relative.set_kind(RelationKind::Spouse),
+        _ => {}
+    }
+    (fact.other_uid, fact.relative) = (relative.person_uid, Some(relative));
+}
+
+/// The marriage of a person who is married, but not to anybody whom the record names.
+fn unnamed_marriage(facts: &[Fact]) -> Option<usize> {
+    let is_unnamed = |it: &usize| facts[*it].relative.is_none() && facts[*it].other_uid == 0;
+    last(facts, FactKind::Marriage)
+        .filter(is_unnamed)
+        .filter(|_| project::status_by_marriages(facts) == MaritalStatus::Married)
+}
+
+fn marital_status(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
+    let is_married = person.marital_status() == MaritalStatus::Married;
+    if is_married && project::status_by_marriages(facts) != MaritalStatus::Married {
+        append(facts, new(FactKind::Marriage, None), source);
+    } else if !is_married && let Some(unnamed) = unnamed_marriage(facts) {
+        remove(&mut facts[unnamed], EndCause::Removed, source);
+    }
+    if project::marital_status(facts) != person.marital_status() {
+        let revision = source.revision.max(project::last_marriage_change(facts));
+        let fact = Fact { marital_status: person.marital_status, ..new(FactKind::MaritalStatus, None) };
+        append(facts, fact, &FactSource { revision, ..source.clone() });
+    }
+}
+
+fn home(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
+    let edit = |fact: &mut Fact| {
+        fact.address.clone_from(&person.permanent_residence);
+        if fact.address.is_some() {
+            fact.since = person.permanent_residence_since;
+        }
+        // The fact keeps the household in which the person lived until death.
+        if !person.is_dead() {
+            fact.residence_file_no.clone_from(&person.residence_file_no);
+            fact.household_role = person.household_role;
+        }
+    };
+    let is_correction = |held: &Fact| match (&held.address, &person.permanent_residence) {
+        (None, None) => true,
+        (Some(old), Some(new)) if is_same_home(old, new) => !joins_another_household(held, person, source),
+        (Some(_), Some(_)) => is_todays_update(held, person, source),
+        _ => false,
+    };
+    match last(facts, FactKind::PermanentResidence) {
+        Some(held) if is_correction(&facts[held]) => correct(&mut facts[held], source, edit),
+        None if person.permanent_residence.is_none() && person.residence_file_no.is_empty() => {}
+        _ => {
+            let mut fact = new(FactKind::PermanentResidence, None);
+            edit(&mut fact);
+            append(facts, fact, source);
+        }
+    }
+}
+
+/// Whether a move within one home takes the person from one household to another, on a later date.
+fn joins_another_household(held: &Fact, person: &Person, source: &FactSource) -> bool {
+    let dates = held.since.zip(person.permanent_residence_since);
+    source.write() == WriteKind::Move
+        && !held.residence_file_no.is_empty()
+        && held.residence_file_no != person.residence_file_no
+        && dates.is_some_and(|(old, new)| surely_before(&old, &new))
+}
+
+/// Whether an undated address replaces one that the same agency has stated on the same day, also without a date.
+fn is_todays_update(held: &Fact, person: &Person, source: &FactSource) -> bool {
+    let is_update = |source: &FactSource| matches!(source.write(), WriteKind::Patch | WriteKind::Update);
+    let day = |source: &FactSource| day_in_viet_nam(source.written_at_ms);
+    held.since.or(person.permanent_residence_since).is_none()
+        && is_update(source)
+        && held
+            .recorded
+            .as_ref()
+            .is_some_and(|it| is_update(it) && it.agency_id == source.agency_id && day(it) == day(source))
+}
+
+/// Afterward, every stay has the period that the record states, even if the periods overlap.
+fn stays(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
+    let stated = &person.temporary_residences;
+    let shown = valid(facts, FactKind::TemporaryResidence)
+        .filter_map(|(at, fact)| Some((at, project::stay(facts, fact)?)));
+    let mut shown: Vec<_> = shown.collect();
+    if shown.len() == stated.len() && stated.iter().all(|stay| shown.iter().any(|(_, held)| held == stay)) {
+        return;
+    }
+    let held: Vec<_> = valid(facts, FactKind::TemporaryResidence).map(|(at, _)| at).collect();
+    let mut kept = Vec::new();
+    for stay in stated {
+        let is_free = |held: &_| *held == *stay || !stated.contains(held);
+        let same = shown.iter().position(|(_, held)| held.address == stay.address && is_free(held));
+        let position = match same {
+            Some(same) => shown.remove(same).0,
+            None => append(facts, new(FactKind::TemporaryResidence, None), source),
+        };
+        kept.push(position);
+        facts[position].undo = None;
+        correct(&mut facts[position], source, |fact| {
+            (fact.address, fact.since) = (stay.address.clone(), stay.since);
+            set_term(fact, stay.until, source);
+        });
+    }
+    for position in held.into_iter().filter(|position| !kept.contains(position)) {
+        if facts[position].ends.iter().all(|end| end.cause() != EndCause::Removed) {
+            remove(&mut facts[position], EndCause::Removed, source);
+        }
+    }
+}
+
+/// Sets the last day for which a stay is registered.
+pub(crate) fn set_term(stay: &mut Fact, until: Option<PartialDate>, source: &FactSource) {
+    if term(stay) != until {
+        stay.ends.clear();
+        until.into_iter().for_each(|until| end(stay, EndCause::Term, Some(until), source));
+    }
+}
+
+fn nationality(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
+    let edit = |fact: &mut Fact| fact.nationalities.clone_from(&person.nationalities);
+    match last(facts, FactKind::Nationality) {
+        Some(held) => correct(&mut facts[held], source, edit),
+        None if person.nationalities.is_empty() => {}
+        None => {
+            let position = append(facts, new(FactKind::Nationality, None), source);
+            edit(&mut facts[position]);
+        }
+    }
+}
