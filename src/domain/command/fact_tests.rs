@@ -206,6 +206,17 @@ fn marriage_before_another_needs_confirmation_until_its_end_is_known() {
 }
 
 #[test]
+fn events_of_one_day_apply_in_the_order_of_their_arrival() {
+    let (mut r, on) = (after([]), "2020-03-04");
+    for man in [1, 1, 3, 1] {
+        for write in [marries(man, 2, on), divorces(2, man, on)] {
+            let changes = [(); 2].map(|()| applied(&run(&mut r, write.clone())).2);
+            assert_eq!(changes, [true, false]);
+        }
+    }
+}
+
+#[test]
 fn repeated_annulment_does_not_annul_the_next_fact() {
     let mut r = after([settles(1, "Số 2", "2010"), settles(1, "Số 3", "2012")]);
     assert!(applied(&run(&mut r, annuls(1, PermanentResidence, 0))).2);

@@ -94,9 +94,12 @@ fn recorded<V: View>(people: &Drafts<'_, V>, side: &Side, on: &PartialDate) -> S
             }
             stated => stated.as_ref() == Some(&side.spouse),
         };
-        let is_open =
-            facts::end_of(&all, held).is_none_or(|end| end.on.is_some_and(|end| surely_before(on, &end)));
-        if is_same_spouse && (is_open || held.since == Some(*on)) {
+        // A couple may marry again on the day of their divorce.
+        let is_open = facts::end_of(&all, held).is_none_or(|end| match end.on {
+            Some(ended) if end.cause == EndCause::Divorce => surely_before(on, &ended),
+            ended => held.since == Some(*on) || ended.is_some_and(|ended| surely_before(on, &ended)),
+        });
+        if is_same_spouse && is_open {
             return Ok(Some(position));
         }
     }
