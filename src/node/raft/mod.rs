@@ -124,4 +124,5 @@ pub use dancu_store::storage::state::{
 pub use error::Error;
 pub use fault::Fault;
 pub use node::{About, Node, StartError};
+pub(crate) use proposer::Submission;
 pub use read::{ReadMode, Reading};

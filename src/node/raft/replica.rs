@@ -14,6 +14,7 @@ use dancu_runtime::tls::Tls;
 use dancu_runtime::trace::{self, Stage};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Config, SnapshotPolicy};
+use prost::Message;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -36,7 +37,7 @@ use crate::raft::peer::progress::Receiving;
 use crate::raft::peer::server::Installing;
 use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::presence::Presence;
-use crate::raft::proposer::{Proposer, may_shed};
+use crate::raft::proposer::{Proposer, Submission};
 use crate::raft::read_index::ROUND_TIMEOUT;
 use crate::raft::stall::Stalls;
 use crate::raft::state_machine::StateMachine;
@@ -271,7 +272,7 @@ impl Replica {
     ///
     /// # Errors
     /// See [`ProposeError`].
-    pub async fn propose(&self, command: Command, deadline: Instant) -> Result<Reply, ProposeError> {
+    pub async fn propose(&self, command: Submission, deadline: Instant) -> Result<Reply, ProposeError> {
         if let Some(what) = self.fault.what() {
             return Err(ProposeError::Stopped(what));
         }
@@ -290,16 +291,16 @@ impl Replica {
     /// [`Error::NoQuorum`] if the deadline passes; the message says whether the write may still take effect.
     /// [`Error::ClusterState`] while the cluster has a node of an earlier version that does not support such a write.
     pub async fn write(&self, command: Command, deadline: Instant) -> Result<Reply, Error> {
-        self.submit(&command, deadline).await
+        self.submit(&mut command.into(), deadline).await
     }
 
     /// Like [`Replica::write`], for a caller that still needs the command afterwards.
-    pub(crate) async fn submit(&self, command: &Command, deadline: Instant) -> Result<Reply, Error> {
+    pub(crate) async fn submit(&self, command: &mut Submission, deadline: Instant) -> Result<Reply, Error> {
         // Rejected writes and changes to policies are recorded in this node's own audit log.
-        if !matches!(command.op, Some(Op::AuditCheckpoint(_))) {
+        if !matches!(command.command().op, Some(Op::AuditCheckpoint(_))) {
             self.check_not_draining()?;
         }
-        self.level_allows(command, deadline).await?;
+        self.level_allows(command.command(), deadline).await?;
         let (mut unknown, mut divergence) = (None, None);
         loop {
             if let Err(fault) = self.in_service().and_then(|()| self.is_responsive()) {
@@ -307,7 +308,7 @@ impl Replica {
             }
             match self.attempt(command, deadline).await {
                 Ok(reply) => return Ok(reply),
-                Err(ProposeError::Overloaded) if unknown.is_none() && may_shed(command) => {
+                Err(ProposeError::Overloaded) if unknown.is_none() && command.may_shed => {
                     return Err(Error::Overloaded { retry_after: RETRY_AFTER });
                 }
                 // Only final if no earlier attempt has an unknown outcome, because a former leader may have appended the command.
@@ -335,23 +336,24 @@ impl Replica {
     async fn forward(
         &self,
         leader: &Member,
-        command: &Command,
+        command: &mut Submission,
         deadline: Instant,
     ) -> Result<Reply, ProposeError> {
         let left = || deadline.saturating_duration_since(Instant::now());
-        match self.calls.forward(leader, command, left()).await {
-            Err(ProposeError::TooNew) if command.sender.is_some() => {
-                self.calls.forward(leader, &Command { sender: None, ..command.clone() }, left()).await
+        match self.calls.forward(leader, command.encoded().clone(), left()).await {
+            Err(ProposeError::TooNew) if command.command().sender.is_some() => {
+                let without = Command { sender: None, ..command.command().clone() }.encode_to_vec();
+                self.calls.forward(leader, without.into(), left()).await
             }
             result => result,
         }
     }
 
-    async fn attempt(&self, command: &Command, deadline: Instant) -> Result<Reply, ProposeError> {
+    async fn attempt(&self, command: &mut Submission, deadline: Instant) -> Result<Reply, ProposeError> {
         let Some(id) = leader::current(&self.raft) else { return Err(ProposeError::NotLeader(None)) };
         let done = async {
             if id == self.identity.node_id {
-                return self.propose(command.clone(), deadline).await;
+                return self.propose(command.for_attempt(), deadline).await;
             }
             let member = leader::member(&self.raft, id).ok_or(ProposeError::NotLeader(None))?;
             self.metrics.forwards_total.inc();

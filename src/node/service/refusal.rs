@@ -29,7 +29,7 @@ use super::budget::{self, FailedAttempts};
 use super::call::Call;
 use super::read::LicensedView;
 use super::status;
-use crate::raft::ReadMode;
+use crate::raft::{ReadMode, Submission};
 use dancu_store::testing::defect::{self, Defect};
 
 /// A write request whose outcome must be redacted.
@@ -43,15 +43,15 @@ pub(super) struct WriteRequest {
 impl WriteRequest {
     /// Extracts the writes of a command, if its reply needs to be redacted. That is not the case if the command has no writes, or if
     /// every write changed something and the reply reveals nothing else. A check changes nothing.
-    pub fn to_redact(command: &Command, reply: &Reply) -> Option<Self> {
-        let is_check = matches!(command.op, Some(Op::CheckWrite(_)));
+    pub fn to_redact(command: &mut Submission, is_check: bool, reply: &Reply) -> Option<Self> {
         let is_change = |outcome: &WriteOutcome| match &outcome.outcome {
             Some(Outcome::Written(written)) => !is_check && written.changed && written.unusual.is_empty(),
             _ => false,
         };
-        if command.writes().is_empty() || reply.outcomes().iter().all(is_change) {
+        if reply.outcomes().iter().all(is_change) {
             return None;
         }
+        let command = Some(command.command()).filter(|command| !command.writes().is_empty())?;
         let (context, writes) = (command.context.clone()?, command.writes().to_vec());
         let all_or_nothing =
             matches!(&command.op, Some(Op::WriteSet(set)) if set.atomicity() != Atomicity::Each);

@@ -5,6 +5,7 @@ use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
+use bytes::Bytes;
 use dancu_proto::cluster::{Member, NodeStatus};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse,
@@ -12,7 +13,7 @@ use dancu_proto::peer::{
     HoldLevelRequest, IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest,
     ReadAuditExcerptRequest, ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
 };
-use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Command, Reply};
+use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Reply};
 use dancu_runtime::trace;
 use parking_lot::Mutex;
 use prost::Message;
@@ -220,10 +221,10 @@ impl PeerCalls {
     pub async fn forward(
         &self,
         leader: &Member,
-        command: &Command,
+        command: Bytes,
         timeout: Duration,
     ) -> Result<Reply, ProposeError> {
-        let mut request = timed(ForwardRequest { command: Some(command.encode_to_vec().into()) }, timeout);
+        let mut request = timed(ForwardRequest { command: Some(command) }, timeout);
         trace::ids().write_to(request.metadata_mut().as_mut());
         let mut client =
             self.to(leader).map_err(|status| ProposeError::Unknown(status.message().to_owned()))?;

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use dancu_proto::store::{Batch, Command};
+use dancu_proto::store::Command;
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::machine;
 use tokio::time::sleep;
@@ -74,8 +74,7 @@ impl Decisions {
     ///
     /// # Errors
     /// `NotLeader`, and `Stopped` for a failed disk. The log is unchanged in both cases.
-    pub async fn decide(&mut self, batch: Batch) -> Result<Ready, ProposeError> {
-        let mut commands = Commands::of(batch);
+    pub async fn decide(&mut self, mut commands: Commands) -> Result<Ready, ProposeError> {
         loop {
             let Current { mut decider, is_over } = self.current(&commands).await?;
             let next = decider.last().map_or(0, |last| last.index + 1);

@@ -20,25 +20,25 @@
 
 mod decisions;
 mod prefetch;
+mod submission;
 mod worker;
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use dancu_domain::command::entropy_bytes;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, Reply};
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::load_shed::{QueueDelay, Ticket};
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::trace::{self, Progress, Stage};
-use prost::Message;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::decisions::Decisions;
 use self::prefetch::Prefetcher;
+pub(crate) use self::submission::Submission;
 use self::worker::{Inbox, Worker};
 use crate::raft::context::Context;
 use crate::raft::error::ProposeError;
@@ -53,8 +53,7 @@ const MIN_QUEUE_WRITES: usize = 256;
 const MAX_INLINE_BYTES: usize = 4 << 10;
 
 struct QueuedCommand {
-    command: Command,
-    bytes: usize,
+    submission: Submission,
     reply: oneshot::Sender<Result<Reply, ProposeError>>,
     /// The command's position in the queue and its share of `write_queue_bytes`; `None` for the cluster's internal commands.
     place: Option<(Ticket, OwnedSemaphorePermit)>,
@@ -113,10 +112,9 @@ impl Proposer {
     /// `NotLeader`, `Unknown`, `Stopped`.
     pub async fn propose_own(&self, op: impl Into<Option<Op>>) -> Result<Reply, ProposeError> {
         let (reply, answer) = oneshot::channel();
-        let command = Command { op: op.into(), ..Command::default() };
-        let bytes = command.encoded_len();
+        let submission = Command { op: op.into(), ..Command::default() }.into();
         self.queue
-            .send(QueuedCommand { command, bytes, reply, place: None, progress: Progress::default() })
+            .send(QueuedCommand { submission, reply, place: None, progress: Progress::default() })
             .await
             .map_err(|_| stopping())?;
         answer.await.unwrap_or_else(|_| Err(unanswered()))
@@ -126,24 +124,26 @@ impl Proposer {
     ///
     /// # Errors
     /// See [`ProposeError`]: only `NotLeader` and `Overloaded` guarantee that nothing was appended.
-    pub async fn submit(&self, command: Command, deadline: Instant) -> Result<Reply, ProposeError> {
+    pub async fn submit(&self, mut submission: Submission, deadline: Instant) -> Result<Reply, ProposeError> {
         let (reply, answer) = oneshot::channel();
-        let bytes = command.encoded_len();
+        let bytes = submission.encoded().len();
         let share =
             u32::try_from(bytes).ok().and_then(|bytes| self.room.clone().try_acquire_many_owned(bytes).ok());
         let share = share.ok_or_else(|| self.overloaded())?;
-        let max_wait = if may_shed(&command) { self.max_wait } else { Duration::MAX };
-        let ticket = self.delay.ticket(writes_of(&command), max_wait).ok_or_else(|| self.overloaded())?;
+        let max_wait = if submission.may_shed { self.max_wait } else { Duration::MAX };
+        let ticket = self.delay.ticket(submission.writes, max_wait).ok_or_else(|| self.overloaded())?;
         if self.prefetcher.is_worthwhile() {
             let _stage = trace::enter(Stage::Disk);
             // Boxed, because it would otherwise enlarge the future of every write.
-            let prefetch =
-                Box::pin(tokio::time::timeout_at(deadline, self.prefetcher.prefetch(&command, bytes)));
+            let prefetch = Box::pin(tokio::time::timeout_at(
+                deadline,
+                self.prefetcher.prefetch(submission.command(), bytes),
+            ));
             prefetch.await.map_err(|_| self.overloaded())?;
         }
         let stage = trace::enter(Stage::Queue);
         let waiting =
-            QueuedCommand { command, bytes, reply, place: Some((ticket, share)), progress: stage.progress() };
+            QueuedCommand { submission, reply, place: Some((ticket, share)), progress: stage.progress() };
         self.queue.try_send(waiting).map_err(|refused| match refused {
             mpsc::error::TrySendError::Full(_) => self.overloaded(),
             mpsc::error::TrySendError::Closed(_) => stopping(),
@@ -172,24 +172,4 @@ fn stopping() -> ProposeError {
 /// The node stopped, or aborted the write.
 fn unanswered() -> ProposeError {
     ProposeError::Unknown("the node stopped while the write was in progress".to_owned())
-}
-
-/// False for the commands that count toward an agency's limits, because the call that needs them has already been admitted.
-pub(super) fn may_shed(command: &Command) -> bool {
-    !matches!(command.op, Some(Op::ReserveCalls(_) | Op::ChargeGuesses(_) | Op::CountReads(_)))
-}
-
-/// The number of records that a command writes, which determines how long it takes.
-fn writes_of(command: &Command) -> usize {
-    match &command.op {
-        Some(Op::WriteSet(set)) => set.writes.len().max(1),
-        _ => 1,
-    }
-}
-
-/// Adds as many random bytes to the command as deciding it needs. This is the only source of randomness for decisions.
-#[expect(clippy::disallowed_methods, reason = "random bytes that go into the log")]
-fn with_entropy(command: Command) -> Command {
-    let entropy: Vec<u8> = (0..entropy_bytes(&command)).map(|_| rand::random()).collect();
-    Command { entropy: entropy.into(), ..command }
 }

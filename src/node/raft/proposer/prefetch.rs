@@ -13,7 +13,8 @@ use dancu_proto::store::{Command, WriteSet};
 use dancu_runtime::reads;
 use futures::future::join_all;
 
-use super::{MAX_INLINE_BYTES, writes_of};
+use super::MAX_INLINE_BYTES;
+use super::submission::writes_of;
 use crate::raft::stall::Stalls;
 use dancu_store::storage::state::{StateStore, counting_reads};
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use dancu_domain::level::CHANGES;
-use dancu_proto::store::command::Op;
 use dancu_proto::store::{Batch, Command, LogId, Reply};
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::load_shed::QueueDelay;
@@ -21,12 +21,12 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::decisions::{Decisions, Ready};
-use super::{QueuedCommand, unanswered, with_entropy};
+use super::{QueuedCommand, unanswered};
 use crate::raft::context::Context;
 use crate::raft::convert;
 use crate::raft::error::ProposeError;
 use crate::raft::types::{Proposal, TypeConfig};
-use dancu_store::storage::state::Outcome;
+use dancu_store::storage::state::{Commands, Outcome};
 use dancu_store::testing::defect::{self, Defect};
 
 /// If an entry has been in flight for this long, the round trip is considered long, and the next entry is pipelined.
@@ -143,11 +143,11 @@ impl Worker {
         let mut next = Some(first);
         while let Some(waiting) = next {
             if !waiting.reply.is_closed() {
-                bytes += waiting.bytes;
+                bytes += waiting.submission.encoded().len();
                 let stands_alone = [Some(&waiting), batch.first()]
                     .into_iter()
                     .flatten()
-                    .any(|it| needs_own_entry(&it.command));
+                    .any(|it| it.submission.needs_own_entry);
                 if !batch.is_empty() && (stands_alone || bytes > self.config.max_entry_bytes) {
                     self.inbox.held.push_front(waiting);
                     break;
@@ -168,11 +168,11 @@ impl Worker {
         permit: OwnedSemaphorePermit,
         pipelined: Arc<Semaphore>,
     ) {
-        let commands = waiting.iter_mut().map(|it| with_entropy(std::mem::take(&mut it.command))).collect();
+        let (commands, encoded) = waiting.iter_mut().map(|it| it.submission.for_decision()).unzip();
         let stopping = self.stopping.clone();
         let appended = async {
             advance(&waiting, Stage::Queue, Stage::Decide);
-            let made = self.make(commands).await?;
+            let made = self.make(commands, encoded).await?;
             advance(&waiting, Stage::Decide, Stage::Commit);
             let writing = self.append(made.proposal, made.id.as_ref()).await?;
             Ok((writing, made.decided, made.is_over))
@@ -188,8 +188,10 @@ impl Worker {
         };
         let mut known = None;
         if let Some((replies, commands)) = decided {
-            waiting.iter_mut().zip(commands).for_each(|(it, command)| it.command = command);
-            let without_room = waiting.split_off(replies.len());
+            let mut without_room = waiting.split_off(replies.len());
+            for (waiting, command) in without_room.iter_mut().zip(commands.into_iter().skip(replies.len())) {
+                waiting.submission.put_back(command);
+            }
             advance(&without_room, Stage::Commit, Stage::Queue);
             without_room.into_iter().rev().for_each(|it| self.inbox.held.push_front(it));
             known = Some(replies);
@@ -259,7 +261,7 @@ impl Worker {
     }
 
     /// Builds an entry that carries the commands or, if the cluster version allows it, the rows that they change.
-    async fn make(&mut self, commands: Vec<Command>) -> Result<NewEntry, ProposeError> {
+    async fn make(&mut self, commands: Vec<Command>, encoded: Vec<Bytes>) -> Result<NewEntry, ProposeError> {
         if self.context.stalls.is_yielding() {
             return Err(ProposeError::NotLeader(None));
         }
@@ -277,7 +279,8 @@ impl Worker {
             let proposal = Proposal::Batch(batch.encode_to_vec().into());
             return Ok(NewEntry { proposal, id: None, decided: None, is_over: Arc::default() });
         }
-        let Ready { decided, commands, is_over } = self.decisions.decide(batch).await?;
+        let Ready { decided, commands, is_over } =
+            self.decisions.decide(Commands::with_encoded(batch, encoded)).await?;
         let proposal = Proposal::Changes(decided.changes.into());
         Ok(NewEntry { proposal, id: Some(decided.id), decided: Some((decided.replies, commands)), is_over })
     }
@@ -293,10 +296,4 @@ fn advance(commands: &[QueuedCommand], from: Stage, to: Stage) {
 /// The error when Raft has stopped. The entry may already have been appended and sent.
 fn ended(fatal: Fatal<TypeConfig>) -> ProposeError {
     ProposeError::Unknown(fatal.to_string())
-}
-
-/// Whether a command needs an entry of its own. Compactions do, and so do empty commands, whose entry may raise the cluster
-/// version.
-fn needs_own_entry(command: &Command) -> bool {
-    matches!(command.op, Some(Op::CompactHistory(_)) | None)
 }

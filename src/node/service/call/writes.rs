@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep};
 use tonic::Status;
 
 use super::{Call, until};
-use crate::raft::Error;
+use crate::raft::{Error, Node, Submission};
 use crate::service::access_record::AccessRecordBuilder;
 use crate::service::budget::Charge;
 use crate::service::caller::Caller;
@@ -56,7 +56,9 @@ impl Call {
     async fn applied(&self, mut command: Box<Command>) -> Result<Reply, Status> {
         let audit = WriteAudit::of(&command);
         self.shared.record_gateway(self.method, &self.connection, &audit)?;
-        let written = match self.check_budgets(&mut command).await {
+        let charge = self.check_budgets(&mut command).await;
+        let mut command = Submission::new(command);
+        let written = match charge {
             Err(why) => Err(why),
             Ok(charge) if audit.has_no_history => {
                 // Spawned, so that the write is audited even if the caller disconnects.
@@ -64,7 +66,7 @@ impl Call {
                     (self.shared.clone(), self.connection.clone(), self.method);
                 let deadline = self.deadline;
                 let writing = tokio::spawn(trace::inherit(async move {
-                    let written = until(deadline, shared.node.write(*command, deadline)).await;
+                    let written = until(deadline, submit(&shared.node, &mut command, deadline)).await;
                     let written = written.and_then(|written| charge.settle(written));
                     shared.record_write(
                         method,
@@ -77,13 +79,14 @@ impl Call {
                 }));
                 return writing.await.unwrap_or_else(|_| Err(status::stopping()));
             }
-            Ok(charge) if self.method == IMPORT => self.write_with_backpressure(&command, charge).await,
-            Ok(charge) => self
-                .in_time(self.writing(&command, self.deadline))
-                .await
-                .and_then(|written| charge.settle(written)),
+            Ok(charge) if self.method == IMPORT => self.write_with_backpressure(&mut command, charge).await,
+            // `submit` enforces the deadline itself, so a second timer is unnecessary.
+            Ok(charge) => charge.settle(submit(&self.shared.node, &mut command, self.deadline).await),
         };
-        let asked = written.as_ref().ok().and_then(|reply| WriteRequest::to_redact(&command, reply));
+        let asked = written
+            .as_ref()
+            .ok()
+            .and_then(|reply| WriteRequest::to_redact(&mut command, audit.is_check, reply));
         match (written, asked) {
             (Ok(reply), Some(asked)) => {
                 let redacting = self.redact_and_audit(audit, asked, reply);
@@ -135,7 +138,8 @@ impl Call {
         &self,
         command: Command,
     ) -> Result<Option<reply::Reply>, Status> {
-        Ok(self.within(self.writing(&command, self.deadline)).await?.reply)
+        // Boxed, because a write's future is large and would enlarge the future of every lookup, although most lookups never write.
+        Ok(self.within(Box::pin(self.shared.node.write(command, self.deadline))).await?.reply)
     }
 
     /// As [`Call::write_internal`], with the default deadline instead of this call's.
@@ -152,11 +156,6 @@ impl Call {
             let written = until(deadline, node.write(command, deadline)).await?;
             Ok(written?.reply)
         })
-    }
-
-    /// Boxed, because a write's future is large and would enlarge the future of every lookup, although most lookups never write.
-    fn writing<'a>(&'a self, command: &'a Command, deadline: Instant) -> BoxFuture<'a, Result<Reply, Error>> {
-        Box::pin(async move { self.shared.node.replica()?.submit(command, deadline).await })
     }
 
     /// If the caller is an authenticated agency, checks its guess budget, charges its quota, and marks the command as requiring
@@ -184,12 +183,16 @@ impl Call {
 
     /// Proposes an import chunk, and retries while the leader is overloaded. This applies backpressure instead of failing the
     /// stream. Each retry gets a new deadline, because the leader has not accepted any part of the write yet.
-    async fn write_with_backpressure(&self, command: &Command, charge: Charge) -> Result<Reply, Status> {
+    async fn write_with_backpressure(
+        &self,
+        command: &mut Submission,
+        charge: Charge,
+    ) -> Result<Reply, Status> {
         let limits = &self.shared.limits;
         let gives_up = Instant::now() + Duration::from_millis(limits.max_deadline_ms);
         loop {
             let deadline = Instant::now() + Duration::from_millis(limits.default_deadline_ms);
-            match until(deadline, self.writing(command, deadline)).await? {
+            match until(deadline, submit(&self.shared.node, command, deadline)).await? {
                 Err(Error::Overloaded { retry_after }) if Instant::now() + retry_after < gives_up => {
                     let _stage = trace::enter(Stage::Queue);
                     sleep(retry_after).await;
@@ -198,6 +201,10 @@ impl Call {
             }
         }
     }
+}
+
+async fn submit(node: &Node, command: &mut Submission, deadline: Instant) -> Result<Reply, Error> {
+    node.replica()?.submit(command, deadline).await
 }
 
 /// Adds the message id to each rejected write that has only its English text. That is the case if an earlier version decided the

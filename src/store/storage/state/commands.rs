@@ -57,8 +57,14 @@ impl Commands {
 
     /// A batch of commands received by this node.
     pub fn of(batch: Batch) -> Self {
+        let encoded = batch.commands.iter().map(|command| command.encode_to_vec().into()).collect();
+        Self::with_encoded(batch, encoded)
+    }
+
+    /// Like [`Commands::of`], for a caller that already has the encoding of each command.
+    #[doc(hidden)]
+    pub fn with_encoded(batch: Batch, encoded: Vec<Bytes>) -> Self {
         let Batch { proposed_at_ms, request_window_ms, commands, level, raised_by } = batch;
-        let encoded = commands.iter().map(|command| command.encode_to_vec().into()).collect();
         let batch = Encoded { proposed_at_ms, request_window_ms, commands: encoded, level, raised_by };
         Self { batch, commands }
     }

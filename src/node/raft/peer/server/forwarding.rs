@@ -15,6 +15,7 @@ use tracing::Instrument;
 
 use crate::raft::error::ProposeError;
 use crate::raft::peer::client::refusal;
+use crate::raft::proposer::Submission;
 use crate::raft::replica::Replica;
 
 /// The default and maximum timeout for a forwarded write.
@@ -32,8 +33,8 @@ pub(super) async fn propose(
     let ids = Ids::from_headers(request.metadata().as_ref());
     let trace = Trace::start(replica.metrics.clone(), METHOD, ids.clone());
     let encoded = request.into_inner().command;
-    let command =
-        decode_strict(encoded.ok_or_else(|| Status::invalid_argument("the request has no command"))?)?;
+    let encoded = encoded.ok_or_else(|| Status::invalid_argument("the request has no command"))?;
+    let command = Box::new(decode_strict(encoded.clone())?);
     let (request_id, agency_id) = context_ids(&command);
     // Uses the same field names as the node that received the request, so that one search finds the log lines of both.
     let span = tracing::debug_span!(
@@ -49,7 +50,7 @@ pub(super) async fn propose(
         let (request_id, agency_id) = context_ids(&command);
         trace::identify(request_id, agency_id);
         tracing::debug!("a write forwarded by another node");
-        replica.propose(command, deadline).await
+        replica.propose(Submission::received(command, encoded), deadline).await
     };
     let proposed = trace.scope(proposing.instrument(span)).await;
     // The codes that the forwarding node returns if it does not retry.
