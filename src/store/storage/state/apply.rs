@@ -13,7 +13,6 @@
 //! - an entry that also includes the commands behind its rows, if this node evaluates those commands to check the leader's
 //!   result.
 
-use dancu_domain::command::Overlay;
 use dancu_domain::level::CHANGES;
 use dancu_proto::store::{self, Entry, LogId, Membership, Reply, entry};
 use prost::Message;
@@ -25,9 +24,8 @@ use super::compact;
 use super::decide::{DecidedBy, EntryBuilder};
 use super::generation::Generation;
 use super::position::Position;
-use super::requests::Requests;
 use super::rows::Written;
-use super::view::Tables;
+use super::staged::Tables;
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
 
@@ -53,7 +51,7 @@ pub(super) struct PreparedWrite {
     pub outcomes: Vec<Outcome>,
     /// The hashes of the state after each of these entries.
     pub points: Vec<(u64, StateHash)>,
-    /// The time before which no request row expires, for the next call. See [`Requests::earliest`].
+    /// The time before which no request row expires, for the next call.
     pub earliest_expiry: u64,
     /// Number of versions deleted by compaction.
     pub compacted: u32,
@@ -75,10 +73,11 @@ pub(super) fn apply(
     earliest_expiry: u64,
     entries: &[Entry],
 ) -> Result<PreparedWrite, StorageError> {
-    let tables = Tables::with_policies(generation, &before.policies);
-    let requests = Requests::new(generation, Vec::new(), earliest_expiry);
-    let mut builder = EntryBuilder::new(generation, Overlay::new(&tables), requests, before.clone());
-    builder.rows.reserve_changes(entries.iter().map(Message::encoded_len).sum::<usize>().min(CALL_BYTES));
+    let mut builder = EntryBuilder::new(Tables::new(generation), before.clone(), earliest_expiry);
+    builder
+        .tables
+        .rows
+        .reserve_changes(entries.iter().map(Message::encoded_len).sum::<usize>().min(CALL_BYTES));
     let (mut outcomes, mut points) = (Vec::with_capacity(entries.len()), Vec::new());
     let (mut differs, mut unproven, mut carries_rows) = (None, None, None);
     for entry in entries {
@@ -87,7 +86,7 @@ pub(super) fn apply(
         let other_kind =
             work.carries_rows().is_some_and(|it| carries_rows.is_some_and(|before| before != it));
         let must_begin = work.reads_tables() || builder.compacted > 0 || other_kind;
-        if !outcomes.is_empty() && (must_begin || builder.rows.bytes() > CALL_BYTES) {
+        if !outcomes.is_empty() && (must_begin || builder.tables.rows.bytes() > CALL_BYTES) {
             break;
         }
         carries_rows = work.carries_rows().or(carries_rows);
@@ -110,10 +109,9 @@ pub(super) fn apply(
         }
         points.push((id.index, hash));
     }
-    let EntryBuilder { requests, rows, position, compacted, .. } = builder;
-    let earliest_expiry = requests.earliest();
+    let EntryBuilder { tables, position, earliest_expiry, compacted, .. } = builder;
     let on_disk = if defect::has(Defect::ApplyInTwoBatches) { before } else { &position };
-    let written = rows.finish(generation, before, on_disk);
+    let written = tables.rows.finish(generation, before, on_disk);
     Ok(PreparedWrite { written, position, outcomes, points, earliest_expiry, compacted, differs, unproven })
 }
 
@@ -173,7 +171,7 @@ impl<'a> DecodedEntry<'a> {
     }
 }
 
-impl EntryBuilder<'_, '_> {
+impl EntryBuilder<'_> {
     /// Checks that an entry follows the last one applied: a skipped entry would be missing on this node forever.
     fn next_id(&self, entry: &Entry) -> Result<LogId, StorageError> {
         let last = self.position.index();

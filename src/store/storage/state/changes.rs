@@ -22,9 +22,8 @@
 //! own database, and compare the result with the leader's rows.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use bytes::Bytes;
-use dancu_domain::command::Overlay;
 use dancu_domain::policy::PolicyKey;
 use dancu_proto::store::row_change::Change;
 use dancu_proto::store::{Account, Changes, LogId, PersonRow, PolicyRow, RowChange};
@@ -35,24 +34,23 @@ use super::decide::{DecidedBy, EntryBuilder};
 use super::generation::Generation;
 use super::position::Position;
 use super::replaced;
-use super::requests::Requests;
 use super::rows::Rows;
+use super::staged::Tables;
 use super::tables::{IN_MEMORY_POLICIES, Row, Table, id_key, policy_key};
-use super::view::Tables;
 use crate::storage::error::StorageError;
 
 /// Builds the entry that turns the state at `before` into the decided state at `after`.
 pub(super) fn encode(
     before: &Position,
     after: &Position,
-    rows: Rows,
+    rows: &Arc<Rows>,
     earliest_expiry_ms: u64,
     account: Option<Account>,
 ) -> Changes {
     Changes {
         decided_on: before.chain_hash.to_vec().into(),
         counters: Some(after.to_counters()),
-        rows: rows.into_changes(),
+        rows: rows.to_changes(),
         earliest_expiry_ms,
         account,
         replaced: Vec::new(),
@@ -68,7 +66,7 @@ impl StateStore {
         for (key, row) in rows {
             all.put(&policy_key(&key), &row);
         }
-        encode(&position, &position, all, earliest_expiry, None)
+        encode(&position, &position, &all.into(), earliest_expiry, None)
     }
 
     /// Like [`StateStore::put_policy_rows`], for current records by uid. It creates no versions, so the records must keep their
@@ -77,11 +75,11 @@ impl StateStore {
         let (position, earliest_expiry) = self.position_to_decide_on();
         let mut all = Rows::default();
         rows.iter().for_each(|(uid, row)| all.put(&id_key(*uid), row));
-        encode(&position, &position, all, earliest_expiry, None)
+        encode(&position, &position, &all.into(), earliest_expiry, None)
     }
 }
 
-impl EntryBuilder<'_, '_> {
+impl EntryBuilder<'_> {
     /// Writes the rows of an entry. Returns false and changes nothing if the entry was decided on a different state.
     pub fn write(&mut self, id: LogId, changes: &Changes) -> Result<bool, StorageError> {
         if changes.decided_on != self.position.chain_hash[..] {
@@ -108,16 +106,16 @@ impl EntryBuilder<'_, '_> {
         for row in &changes.rows {
             self.write_row(id, row)?;
         }
-        self.requests.set_earliest(changes.earliest_expiry_ms);
+        self.earliest_expiry = changes.earliest_expiry_ms;
         Ok(true)
     }
 
     /// True if this state has the records that the entry replaces: see [`replaced`].
     fn has_replaced(&self, changes: &Changes) -> Result<bool, StorageError> {
         for record in &changes.replaced {
-            let here = match self.written.get(&record.uid) {
-                Some(value) => Some(crc32fast::hash(value)),
-                None => replaced::checksum(self.generation, record.uid)?,
+            let here = match self.tables.staged(Table::Person, &id_key(record.uid)) {
+                Some(value) => value.map(crc32fast::hash),
+                None => replaced::checksum(self.tables.generation, record.uid)?,
             };
             if here != Some(record.crc32) {
                 return Ok(false);
@@ -131,16 +129,19 @@ impl EntryBuilder<'_, '_> {
         let table = Table::ALL.into_iter().find(|table| *table as u32 == row.table).ok_or_else(unknown)?;
         match &row.change {
             Some(Change::Value(value)) => {
-                self.update_mirrors(table, &row.key, value)?;
-                self.rows.put_value(table, &row.key, value);
+                if table == Table::Policy && IN_MEMORY_POLICIES.iter().any(|kept| row.key.starts_with(kept)) {
+                    self.mirror_policy(&PolicyRow::from_value(value)?);
+                }
+                self.tables.rows.copy(table, &row.key, Some(value));
             }
             Some(Change::Current(_)) => {
                 let short = || invalid_entry(id, "it has no person for the row in the history");
                 let uid = row.key.first_chunk().map(|uid| u64::from_be_bytes(*uid)).ok_or_else(short)?;
-                if let Some(value) = self.written.get(&uid) {
-                    self.rows.put_value(table, &row.key, value);
-                } else if let Some(value) = self.generation.value(Table::Person, &id_key(uid))? {
-                    self.rows.put_value(table, &row.key, &value);
+                if self.tables.rows.put_own_current(uid, &row.key) {
+                    return Ok(());
+                }
+                if let Some(value) = self.tables.generation.value(Table::Person, &id_key(uid))? {
+                    self.tables.rows.copy(table, &row.key, Some(&value));
                 } else {
                     // Either only the leader has this record, or this node has lost it.
                     self.differs = true;
@@ -148,25 +149,8 @@ impl EntryBuilder<'_, '_> {
             }
             None => {
                 self.compacted += u32::from(table == Table::History);
-                self.rows.delete(table, &row.key);
+                self.tables.rows.copy(table, &row.key, None);
             }
-        }
-        Ok(())
-    }
-
-    /// Updates the in-memory data that mirrors the tables.
-    fn update_mirrors(&mut self, table: Table, key: &[u8], value: &Bytes) -> Result<(), StorageError> {
-        match table {
-            Table::Person => {
-                if let Some(uid) = key.first_chunk() {
-                    self.written.insert(u64::from_be_bytes(*uid), value.clone());
-                }
-            }
-            Table::Policy if IN_MEMORY_POLICIES.iter().any(|kept| key.starts_with(kept)) => {
-                let policies = self.position.policies.with(&PolicyRow::from_value(value)?);
-                self.position.policies = policies.into();
-            }
-            _ => {}
         }
         Ok(())
     }
@@ -194,9 +178,7 @@ pub(super) fn decide_again(
     account: &Account,
 ) -> Result<Position, StorageError> {
     let commands = Commands::decode(account.batch.clone()).map_err(|error| undecodable(id, &error))?;
-    let tables = Tables::with_policies(generation, &before.policies);
-    let requests = Requests::new(generation, Vec::new(), earliest_expiry);
-    let mut builder = EntryBuilder::new(generation, Overlay::new(&tables), requests, before.clone());
+    let mut builder = EntryBuilder::new(Tables::new(generation), before.clone(), earliest_expiry);
     builder.begin(id);
     builder.position.raise_level(commands.batch.level, &commands.batch.raised_by);
     builder.batch(id, &commands, usize::MAX, DecidedBy::Leader)?;

@@ -2,8 +2,8 @@
 //!
 //! In identifiers, to *decide* a command means to evaluate it: to compute its effects and its reply. No consensus is involved.
 //! The rules are in `domain::command::decide`, which needs a view of the database and the replicated counters, such as the
-//! revision and the next uid (internal person id). This file provides the view, which is the tables overlaid with the changes of
-//! earlier commands. It then turns the effects into rows, and stores the replies.
+//! revision and the next uid (internal person id). The view is the tables overlaid with the rows of earlier commands (see
+//! `staged`). This file turns the effects into rows, and stores the replies.
 //!
 //! Evaluation is deterministic: it reads no clock and no random source, and iterates over no unordered collection. The same
 //! entry and the same database therefore yield the same rows on every node.
@@ -14,28 +14,25 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
-use dancu_domain::command::{self, Alias, Counters, Effect, Overlay, View, leads_to};
+use dancu_domain::command::{self, Alias, Counters, Effect, View, leads_to};
 use dancu_domain::level;
 use dancu_domain::policy::Policies;
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::{
-    Command, CompactHistory, HolderRow, LogId, Membership, NodeRow, PersonRow, Reply, RequestRow,
+    Command, CompactHistory, HolderRow, LogId, Membership, NodeRow, PersonRow, PolicyRow, Reply, RequestRow,
     StoredMembership, SupersededRow, reply,
 };
 
 use super::commands::{Commands, op_sha256, undecodable};
-use super::generation::Generation;
 use super::position::Position;
-use super::requests::Requests;
-use super::rows::Rows;
+use super::staged::Tables;
 use super::tables::{
-    Table, audit_log_key, history_key, holder_key, id_key, personal_id_key, policy_key, receipt_keys_key,
-    request_key, superseded_key,
+    Row, Table, audit_log_key, history_key, holder_key, id_key, personal_id_key, policy_key,
+    receipt_keys_key, request_key, superseded_key,
 };
-use super::view::{Tables, record, version_of};
+use super::view::{record, version_of};
 use super::{compact, writes};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
@@ -50,52 +47,41 @@ pub(super) enum DecidedBy {
 }
 
 /// The state on which entries are decided, and the rows that they write.
-pub(super) struct EntryBuilder<'a, 't> {
-    pub generation: &'a Generation,
-    pub view: Overlay<'t, Tables<'a>>,
-    /// Effects not applied to the view yet, because no later command has read it.
-    pub pending: Vec<Vec<Effect>>,
-    pub requests: Requests<'a>,
-    pub rows: Rows,
+pub(super) struct EntryBuilder<'a> {
+    pub tables: Tables<'a>,
     pub position: Position,
+    /// No request row expires before this time, which lets most entries skip the search. Any earlier time would also be correct.
+    pub earliest_expiry: u64,
     /// Number of versions deleted by compaction.
     pub compacted: u32,
-    /// The encoded records that row-carrying entries have written so far, by uid. See `changes`.
-    pub written: BTreeMap<u64, Bytes>,
+    /// The stored records that the leader's decisions have replaced, by uid. See `replaced`.
+    pub replaced: Vec<(u64, Arc<[u8]>)>,
     /// True once a row-carrying entry has contradicted this state, which means that the leader's state differs.
     pub differs: bool,
 }
 
-impl<'a, 't> EntryBuilder<'a, 't> {
+impl<'a> EntryBuilder<'a> {
     /// A builder that has not decided anything yet.
-    pub fn new(
-        generation: &'a Generation,
-        view: Overlay<'t, Tables<'a>>,
-        requests: Requests<'a>,
-        position: Position,
-    ) -> Self {
-        Self {
-            generation,
-            view,
-            pending: Vec::new(),
-            requests,
-            rows: Rows::default(),
-            position,
-            compacted: 0,
-            written: BTreeMap::new(),
-            differs: false,
-        }
+    pub fn new(mut tables: Tables<'a>, position: Position, earliest_expiry: u64) -> Self {
+        tables.policies = Some(position.policies.clone());
+        Self { tables, position, earliest_expiry, compacted: 0, replaced: Vec::new(), differs: false }
+    }
+
+    /// Keeps the in-memory policies equal to their rows.
+    pub fn mirror_policy(&mut self, row: &PolicyRow) {
+        self.position.policies = Arc::new(self.position.policies.with(row));
+        self.tables.policies = Some(self.position.policies.clone());
     }
 
     /// Starts an entry. The following rows belong to it.
     pub fn begin(&mut self, id: LogId) {
-        self.rows.begin(&self.position.chain_hash, id);
+        self.tables.rows.begin(&self.position.chain_hash, id);
     }
 
     /// Completes the entry.
     pub fn end(&mut self, id: LogId) {
         self.position.log_id = Some(id);
-        self.position.chain_hash = self.rows.end();
+        self.position.chain_hash = self.tables.rows.end();
     }
 
     /// Decides commands in order until their rows reach `max_bytes`, but at least one. Returns the replies.
@@ -109,15 +95,15 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         let batch = &commands.batch;
         let time_ms = self.position.counters.time_ms.max(batch.proposed_at_ms);
         self.position.counters.time_ms = time_ms;
-        self.requests.expire(&mut self.rows, time_ms)?;
+        self.expire_requests(time_ms)?;
         if let Some(request) = compact::requested(commands) {
             return Ok(vec![self.compact(request)?]);
         }
         let expires_at_ms = time_ms.saturating_add(batch.request_window_ms);
-        self.rows.reserve_writes(batch.commands.len());
+        self.tables.rows.reserve_writes(batch.commands.len());
         let mut replies = Vec::with_capacity(batch.commands.len());
         for (command, encoded) in commands.commands.iter().zip(&batch.commands) {
-            if !replies.is_empty() && self.rows.bytes() > max_bytes {
+            if !replies.is_empty() && self.tables.rows.bytes() > max_bytes {
                 break;
             }
             replies.push(self.command(id, command, encoded, expires_at_ms, by)?);
@@ -128,9 +114,14 @@ impl<'a, 't> EntryBuilder<'a, 't> {
     fn compact(&mut self, request: &CompactHistory) -> Result<Reply, StorageError> {
         let mut deleted = 0;
         if let Some(start) = &request.write_log_start {
-            writes::forget(self.generation, &mut self.rows, &self.position, start)?;
+            writes::forget(self.tables.generation, &mut self.tables.rows, &self.position, start)?;
         } else {
-            deleted = compact::compact(self.generation, &mut self.rows, &mut self.position.first, request)?;
+            deleted = compact::compact(
+                self.tables.generation,
+                &mut self.tables.rows,
+                &mut self.position.first,
+                request,
+            )?;
         }
         self.compacted += deleted;
         let revision = self.position.counters.revision;
@@ -151,16 +142,16 @@ impl<'a, 't> EntryBuilder<'a, 't> {
                 request_key(&context.agency_id, &context.request_id)
             }
             // The cluster's internal commands have no request id.
-            _ => return self.decide(command),
+            _ => return self.decide(command, by),
         };
         let op_sha256 = op_sha256(encoded).map_err(|e| undecodable(id, &e))?;
-        let existing = self.requests.row(&key)?;
+        let existing = self.tables.row::<RequestRow>(&key)?;
         let live = existing.as_ref().filter(|row| row.expires_at_ms >= self.position.counters.time_ms);
         let live = live.filter(|_| !defect::has(Defect::NoRequestTable));
         if let Some(row) = live {
             return Ok(self.reply_to_duplicate(row, &op_sha256));
         }
-        let mut reply = self.decide(command)?;
+        let mut reply = self.decide(command, by)?;
         if by == DecidedBy::EveryNode {
             level::as_released(&mut reply);
         }
@@ -168,9 +159,9 @@ impl<'a, 't> EntryBuilder<'a, 't> {
             return Ok(reply);
         }
         let op_sha256 = op_sha256.to_vec().into();
-        let row = RequestRow { reply: Some(reply.clone()), op_sha256, expires_at_ms };
-        self.requests.put(&mut self.rows, key, row, existing.as_ref());
-        Ok(reply)
+        let row = RequestRow { reply: Some(reply), op_sha256, expires_at_ms };
+        self.put_request(&key, &row, existing.as_ref());
+        Ok(row.reply.unwrap_or_default())
     }
 
     /// The reply to a request whose id was used before: the stored reply if the content is the same, otherwise a rejection.
@@ -183,20 +174,14 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         Reply { reply: Some(reply::Reply::Rejected(rejection)), revision: self.position.counters.revision }
     }
 
-    fn decide(&mut self, command: &Command) -> Result<Reply, StorageError> {
-        self.apply_pending();
-        let (decision, record) = command::decide_with_record(&self.view, self.position.counters, command)?;
+    fn decide(&mut self, command: &Command, by: DecidedBy) -> Result<Reply, StorageError> {
+        let (decision, record) = command::decide_with_record(&self.tables, self.position.counters, command)?;
         self.position.counters = decision.counters;
-        self.execute(decision.effects)?;
+        self.execute(&decision.effects, by)?;
         if let Some(record) = record {
-            writes::add(&mut self.rows, &mut self.position, record);
+            writes::add(&mut self.tables.rows, &mut self.position, record);
         }
         Ok(decision.reply)
-    }
-
-    /// Applies earlier effects to the view, for the next command.
-    fn apply_pending(&mut self) {
-        self.pending.drain(..).for_each(|effects| self.view.absorb(effects));
     }
 
     /// Adds every member to the node table, and ensures that no id up to the highest member id is assigned again.
@@ -204,11 +189,9 @@ impl<'a, 't> EntryBuilder<'a, 't> {
         for member in &membership.members {
             let Counters { next_node_id, .. } = &mut self.position.counters;
             *next_node_id = (*next_node_id).max(member.node_id.saturating_add(1));
-            self.apply_pending();
-            if self.view.node(member.node_id)?.is_none() {
+            if self.tables.node(member.node_id)?.is_none() {
                 let name = member.member.as_ref().map(|member| member.name.clone()).unwrap_or_default();
-                let row = NodeRow { name, retired: false };
-                self.execute(vec![Effect::PutNode { id: member.node_id, row }])?;
+                self.tables.rows.put(&id_key(member.node_id), &NodeRow { name, retired: false });
             }
         }
         let stored = StoredMembership { log_id: Some(id), membership: Some(membership.clone()) };
@@ -217,46 +200,59 @@ impl<'a, 't> EntryBuilder<'a, 't> {
     }
 
     /// Turns effects into rows, visible to later commands.
-    fn execute(&mut self, effects: Vec<Effect>) -> Result<(), StorageError> {
-        let mut versions = Versions::new();
-        for effect in &effects {
+    fn execute(&mut self, effects: &[Effect], by: DecidedBy) -> Result<(), StorageError> {
+        let (mut versions, has_aliases) = (Versions::new(), effects.len() > 1);
+        for effect in effects {
             match effect {
                 Effect::PutPerson { row, previous } => {
                     let (uid, _) = version_of(row)?;
                     if let Some(previous) = previous {
-                        self.supersede(previous, row)?;
+                        self.supersede(previous, row, by)?;
                     }
-                    self.rows.put(&id_key(uid), row.as_ref());
-                    versions.insert(uid, (row.as_ref(), previous.as_deref()));
+                    self.tables.rows.put(&id_key(uid), row.as_ref());
+                    if has_aliases {
+                        versions.insert(uid, (row.as_ref(), previous.as_deref()));
+                    }
                 }
-                Effect::PutPersonalId { number, row } => self.rows.put(&personal_id_key(number), row),
+                Effect::PutPersonalId { number, row } => self.tables.rows.put(&personal_id_key(number), row),
                 Effect::AddHolder { alias, uid } => {
-                    self.rows.put(&holder_key(alias, *uid), &added(alias, *uid, &versions)?);
+                    self.tables.rows.put(&holder_key(alias, *uid), &added(alias, *uid, &versions)?);
                 }
                 Effect::RemoveHolder { alias, uid } => {
-                    self.rows.put(&holder_key(alias, *uid), &removed(alias, *uid, &versions)?);
+                    self.tables.rows.put(&holder_key(alias, *uid), &removed(alias, *uid, &versions)?);
                 }
-                Effect::PutNode { id, row } => self.rows.put(&id_key(*id), row),
-                Effect::PutAuditLog { id, row } => self.rows.put(&audit_log_key(*id), row),
+                Effect::PutNode { id, row } => self.tables.rows.put(&id_key(*id), row),
+                Effect::PutAuditLog { id, row } => self.tables.rows.put(&audit_log_key(*id), row),
                 Effect::PutPolicy { key, row } => {
                     if Policies::keep(key) {
-                        self.position.policies = Arc::new(self.position.policies.with(row));
+                        self.mirror_policy(row);
                     }
-                    self.rows.put(&policy_key(key), row);
+                    self.tables.rows.put(&policy_key(key), row);
                 }
-                Effect::PutReceiptKeys { id, row } => self.rows.put(&receipt_keys_key(*id), row),
+                Effect::PutReceiptKeys { id, row } => self.tables.rows.put(&receipt_keys_key(*id), row),
             }
         }
-        self.pending.push(effects);
         Ok(())
     }
 
     /// Copies a replaced version to the history, and schedules its deletion.
-    fn supersede(&mut self, previous: &PersonRow, by: &PersonRow) -> Result<(), StorageError> {
+    fn supersede(
+        &mut self,
+        previous: &PersonRow,
+        row: &PersonRow,
+        by: DecidedBy,
+    ) -> Result<(), StorageError> {
         let (uid, revision) = version_of(previous)?;
-        self.rows.put_current(&history_key(uid, revision), previous);
-        let superseded = SupersededRow { superseded_at_ms: by.written_at_ms };
-        self.rows.put(&superseded_key(version_of(by)?.1, uid), &superseded);
+        let key = history_key(uid, revision);
+        match by {
+            DecidedBy::Leader => {
+                self.replaced.extend(self.tables.put_current(uid, &key)?.map(|it| (uid, it)));
+            }
+            // Earlier releases encode the version again, and all nodes must store the same bytes.
+            DecidedBy::EveryNode => self.tables.rows.put_current(&key, &previous.to_value()),
+        }
+        let superseded = SupersededRow { superseded_at_ms: row.written_at_ms };
+        self.tables.rows.put(&superseded_key(version_of(row)?.1, uid), &superseded);
         Ok(())
     }
 }

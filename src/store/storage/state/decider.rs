@@ -2,23 +2,16 @@
 //! builds the log entries. It starts on the next entry without waiting for earlier entries that are *in flight*, that is,
 //! proposed but not yet applied to the state machine's tables.
 //!
-//! Commands must see the changes of the entries in flight. The decider therefore keeps the changes of each such entry in an
-//! in-memory *layer*. A read goes through the layers, newest first, and then to the tables. For example, if entry N has been
-//! applied and N+1 and N+2 are in flight, the commands for N+3 read the layer of N+2, then the layer of N+1, and then the
-//! tables.
+//! Commands must see the changes of the entries in flight. The decider therefore keeps the rows of each such entry as a *layer*
+//! (see `staged`). For example, if entry N has been applied and N+1 and N+2 are in flight, the commands for N+3 read the layer of
+//! N+2, then the layer of N+1, and then the tables.
 //!
-//! While the decider reads, the node may be applying entries in flight to the tables. Every read is still correct:
+//! While the decider reads, the node may be applying entries in flight to the tables. Every read is still correct: the layers hide
+//! the rows that these entries write, and all other rows stay the same.
 //!
-//! - If an entry in flight wrote a row, the read finds that row in the entry's layer and never reaches the tables. All other
-//!   rows stay the same when these entries are applied.
-//! - A lookup key, such as a document number, may belong to several people. The decider takes the people listed in the tables,
-//!   and then repeats the removals and additions in the layers. Both operations are idempotent, so it does not matter how many
-//!   of the entries the tables already include.
-//! - Old record versions, and the rows that record when each stored reply to a request expires, are treated in the same way. If
-//!   a layer wrote or deleted such a row, the layer determines whether the row exists.
-//! - History compaction, which deletes old record versions, is the only command that reads rows that the layers do not track.
-//!   The decider therefore waits until nothing is in flight before it evaluates a compaction. It waits again before it evaluates
-//!   the following entry (see [`Decider::readiness`]).
+//! History compaction, which deletes old record versions, is the only command that reads the tables without the layers. The decider
+//! therefore waits until nothing is in flight before it evaluates a compaction. It waits again before it evaluates the following
+//! entry (see [`Decider::readiness`]).
 //!
 //! A layer is dropped once its entry is applied, so memory is bounded by the entries in flight.
 //!
@@ -30,9 +23,9 @@
 //! openraft refused to append an entry, or another leader took over. The entries that were built on a wrong prediction have no
 //! effect on any node (see the `changes` module). The leader then starts a new decider from the current tables.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
+use std::sync::Arc;
 
-use dancu_domain::command::{Effect, Layer, Overlay};
 use dancu_proto::store::{Account, LogId, Reply};
 use dancu_runtime::reads;
 use prost::Message;
@@ -41,8 +34,8 @@ use super::changes::{self, RULES_DIGEST};
 use super::commands::Commands;
 use super::decide::{DecidedBy, EntryBuilder};
 use super::position::Position;
-use super::requests::{RequestLayer, Requests};
-use super::view::Tables;
+use super::rows::Rows;
+use super::staged::Tables;
 use super::{Live, StateStore, compact, replaced};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
@@ -64,12 +57,7 @@ pub struct Decider {
 struct InFlight {
     /// The chain hash after it.
     hash: [u8; 32],
-    rows: Layer,
-    /// Effects not added to `rows` yet: most entries are applied before any command reads them.
-    pending: Vec<Vec<Effect>>,
-    requests: RequestLayer,
-    /// The uids of the people that it writes.
-    persons: BTreeSet<u64>,
+    rows: Arc<Rows>,
 }
 
 /// A decided entry that the decider has not recorded yet.
@@ -189,13 +177,7 @@ impl Decider {
     /// Brings the layers up to date, and returns the state below them; `None` if the decider is astray.
     fn prepare(&mut self) -> Option<Live> {
         let live = self.state.live();
-        if !self.catch_up(&live) {
-            return None;
-        }
-        for entry in &mut self.in_flight {
-            entry.pending.drain(..).for_each(|effects| entry.rows.absorb(effects));
-        }
-        Some(live)
+        self.catch_up(&live).then_some(live)
     }
 
     /// Makes an entry the last decided one.
@@ -217,32 +199,25 @@ impl Decider {
     }
 
     fn evaluate(&self, live: &Live, commands: &Commands, making: Making) -> Result<Evaluated, StorageError> {
-        let generation = &live.generation;
-        let before = self.position.clone();
-        let tables = Tables::with_policies(generation, &before.policies);
-        let in_flight = || self.in_flight.iter().filter(|_| !defect::has(Defect::DecidesOnApplied));
-        let view = Overlay::over(&tables, in_flight().map(|entry| &entry.rows).collect());
-        let layers = in_flight().map(|entry| &entry.requests).collect();
-        let requests = Requests::new(generation, layers, self.earliest_expiry);
-        let mut builder = EntryBuilder::new(generation, view, requests, before.clone());
+        let before = &self.position;
+        let in_flight = self.in_flight.iter().filter(|_| !defect::has(Defect::DecidesOnApplied));
+        let tables = Tables::over(&live.generation, in_flight.map(|entry| &*entry.rows).collect());
+        let mut builder = EntryBuilder::new(tables, before.clone(), self.earliest_expiry);
         let last = before.log_id.unwrap_or_default();
         let id = LogId { index: last.index + 1, ..last };
         builder.begin(id);
         builder.position.raise_level(commands.batch.level, &commands.batch.raised_by);
         let replies = builder.batch(id, commands, making.max_bytes, DecidedBy::Leader)?;
         builder.end(id);
-        let EntryBuilder { view, pending, requests, rows, position, .. } = builder;
-        let (rows_of_entry, earliest_expiry) = (view.into_layer(), requests.earliest());
-        let requests = requests.into_layer();
+        let EntryBuilder { tables, position, earliest_expiry, replaced, .. } = builder;
+        let rows = Arc::new(tables.rows);
         let account = making.with_account.then(|| Account {
             batch: commands.encode(replies.len()).into(),
             rules_digest: RULES_DIGEST.to_owned(),
         });
-        let mut changes = changes::encode(&before, &position, rows, earliest_expiry, account);
-        let is_in_flight = |uid| self.in_flight.iter().any(|entry| entry.persons.contains(&uid));
-        let persons;
-        (changes.replaced, persons) = replaced::list(generation, &changes.rows, is_in_flight)?;
-        let entry = InFlight { hash: position.chain_hash, rows: rows_of_entry, pending, requests, persons };
+        let mut changes = changes::encode(before, &position, &rows, earliest_expiry, account);
+        changes.replaced = replaced::list(&replaced);
+        let entry = InFlight { hash: position.chain_hash, rows };
         let decided = Decided { id, changes: changes.encode_to_vec(), replies };
         Ok(Evaluated { decided, entry, position, earliest_expiry })
     }

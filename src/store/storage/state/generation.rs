@@ -149,6 +149,16 @@ pub(super) enum Value<'a> {
     Cached(Arc<[u8]>),
 }
 
+impl Value<'_> {
+    /// The bytes, independent of the database.
+    pub fn into_shared(self) -> Arc<[u8]> {
+        match self {
+            Self::Cached(value) => value,
+            other => Arc::from(&*other),
+        }
+    }
+}
+
 impl Deref for Value<'_> {
     type Target = [u8];
 
@@ -402,9 +412,7 @@ impl Generation {
 
     /// The row of a personal id.
     pub fn personal_id(&self, number: &str) -> Result<Option<PersonalIdRow>, StorageError> {
-        self.projection
-            .personal_id(number)
-            .map_or_else(|| self.row(&personal_id_key(number)), |row| Ok(Some(row)))
+        self.projection.personal_id(number).map_or_else(|| self.row(&personal_id_key(number)), Ok)
     }
 
     /// The rows of a table from a key on, in order. On a thread that serves calls, use this and the other iterators within

@@ -132,6 +132,7 @@ mod rewrite;
 mod row_cache;
 mod rows;
 mod snapshot;
+mod staged;
 mod tables;
 #[cfg(test)]
 pub(super) mod tests;
@@ -157,8 +158,8 @@ use tokio::sync::watch;
 use self::chain::ChainPoints;
 use self::generation::Generation;
 use self::position::Position;
+use self::staged::Tables;
 use self::tables::{RECEIPT_KEYS, Row, Table};
-use self::view::Tables;
 use self::warm_up::WarmUp;
 use crate::storage::error::StorageError;
 

@@ -4,14 +4,14 @@
 //! A prefetch only fills caches. It ignores errors, because the real read reports them, and it never affects a result.
 
 use bytes::Bytes;
-use dancu_domain::command::{self, Overlay};
+use dancu_domain::command;
 use dancu_proto::store::Command;
 use dancu_runtime::reads;
 use futures::executor::block_on;
 use rocksdb::{PerfContext, PerfMetric};
 
+use super::staged::Tables;
 use super::tables::{Table, id_key, request_key};
-use super::view::Tables;
 use super::{Live, StateStore, StateView, replaced};
 
 /// Up to this many records are looked for in the caches on the current thread.
@@ -54,8 +54,9 @@ impl StateStore {
         if let Some(context) = command.context.as_ref().filter(|context| !context.request_id.is_empty()) {
             drop(generation.value(Table::Request, &request_key(&context.agency_id, &context.request_id)));
         }
-        let tables = Tables::with_policies(&generation, &position.policies);
-        drop(command::decide(&Overlay::new(&tables), position.counters, command));
+        let mut tables = Tables::new(&generation);
+        tables.policies = Some(position.policies.clone());
+        drop(command::decide(&tables, position.counters, command));
     }
 
     /// Starts reading the records that an entry replaces, which are all that applying it needs to read. `changes` is an encoded

@@ -13,11 +13,10 @@
 //! listed record changes between the leader's last applied entry and the new entry. A follower can therefore check the list as
 //! soon as it has applied the log up to any position in that range.
 
-use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use bytes::Bytes;
-use dancu_proto::store::row_change::Change;
-use dancu_proto::store::{Entry, ReplacedRecord, RowChange, entry};
+use dancu_proto::store::{Entry, ReplacedRecord, entry};
 use prost::Message;
 
 use super::StateStore;
@@ -33,25 +32,9 @@ struct OnlyReplaced {
     replaced: Vec<ReplacedRecord>,
 }
 
-/// The records in the tables that `rows` replace, and the uids of all people that they write.
-pub(super) fn list(
-    generation: &Generation,
-    rows: &[RowChange],
-    is_in_flight: impl Fn(u64) -> bool,
-) -> Result<(Vec<ReplacedRecord>, BTreeSet<u64>), StorageError> {
-    let (mut replaced, mut written) = (Vec::new(), BTreeSet::new());
-    for row in rows {
-        let Some(uid) = row.key.first_chunk().map(|uid| u64::from_be_bytes(*uid)) else { continue };
-        if row.table == Table::Person as u32 {
-            written.insert(uid);
-        } else if matches!(row.change, Some(Change::Current(_)))
-            && !written.contains(&uid)
-            && !is_in_flight(uid)
-        {
-            replaced.extend(checksum(generation, uid)?.map(|crc32| ReplacedRecord { uid, crc32 }));
-        }
-    }
-    Ok((replaced, written))
+/// The list for these stored records.
+pub(super) fn list(records: &[(u64, Arc<[u8]>)]) -> Vec<ReplacedRecord> {
+    records.iter().map(|(uid, record)| ReplacedRecord { uid: *uid, crc32: crc32fast::hash(record) }).collect()
 }
 
 /// The checksum of a record's stored bytes. Encoding the record again could yield different bytes if another release wrote it.

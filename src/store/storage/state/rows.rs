@@ -10,20 +10,25 @@
 //! Rows are hashed in the order in which the entry writes them, and numbers are big-endian. The rows that record the last applied
 //! entry are not hashed, because one of them contains the hash itself.
 //!
+//! Later commands must see the rows of earlier ones, so the rows can be looked up by key (see `staged`).
+//!
 //! Before the rows of a batch are passed to RocksDB, they are sorted by key. If several rows have the same key, only the last one
 //! is kept. This does not change the resulting tables, but it makes inserting into the memtable faster.
 
-use std::ops::Range;
+use std::collections::BTreeMap;
+use std::ops::{Bound, Range};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use dancu_proto::store::row_change::Change;
-use dancu_proto::store::{self, LogId, PersonRow, RowChange};
+use dancu_proto::store::{self, LogId, RowChange};
 use dancu_sha256::Sha256;
 use rocksdb::WriteBatch;
+use smallvec::SmallVec;
 
 use super::generation::Generation;
 use super::position::Position;
-use super::tables::{APPLIED_KEY, MEMBERSHIP_KEY, Row, Table};
+use super::tables::{APPLIED_KEY, MEMBERSHIP_KEY, Row, Table, WRITE_RECORDS, id_key};
 use crate::storage::codec;
 
 /// The operations on a row, as they are hashed.
@@ -48,6 +53,9 @@ const MEAN_ROW_BYTES: usize = 128;
 /// The most writes for which room is reserved in advance.
 const MAX_RESERVED_WRITES: usize = 256;
 
+/// A key in the index. Nearly every key fits without an allocation.
+type Key = SmallVec<[u8; 64]>;
+
 /// The rows to write, under construction.
 #[derive(Default)]
 pub(super) struct Rows {
@@ -59,6 +67,17 @@ pub(super) struct Rows {
     entry_begin: usize,
     /// The hash of what precedes the current entry's rows.
     hash: Sha256,
+    /// By table number: the position in `rows` of the last row with each key, except for the rows that nobody looks up.
+    index: [BTreeMap<Key, usize>; Table::ALL.len() + 1],
+}
+
+/// Lets [`Bytes`] refer to the buffer of shared rows.
+struct Buffer(Arc<Rows>);
+
+impl AsRef<[u8]> for Buffer {
+    fn as_ref(&self) -> &[u8] {
+        &self.0.bytes
+    }
 }
 
 /// A row to write, as offsets into the shared buffer: those of its key and, unless the row is deleted, of its value.
@@ -118,32 +137,84 @@ impl Rows {
 
     /// Writes a message as a row.
     pub fn put<R: Row>(&mut self, key: &[u8], row: &R) {
-        let row = self.frame(R::TABLE, PUT, key, |bytes| codec::encode_onto(bytes, row));
-        self.rows.push(row);
+        self.put_with(R::TABLE, key, |bytes| codec::encode_onto(bytes, row));
     }
 
     /// Writes an encoded row.
     pub fn put_value(&mut self, table: Table, key: &[u8], value: &[u8]) {
-        let row = self.frame(table, PUT, key, |bytes| bytes.extend_from_slice(value));
-        self.rows.push(row);
+        self.put_with(table, key, |bytes| bytes.extend_from_slice(value));
+    }
+
+    /// Writes a row whose value `encode` appends to a buffer.
+    pub fn put_with(&mut self, table: Table, key: &[u8], encode: impl FnOnce(&mut Vec<u8>)) {
+        let row = self.frame(table, PUT, key, encode);
+        self.push(row);
     }
 
     /// Copies a person's current record into the history. Call it before the record is replaced.
-    pub fn put_current(&mut self, key: &[u8], record: &PersonRow) {
-        let row = self.frame(Table::History, PUT, key, |bytes| codec::encode_onto(bytes, record));
-        self.rows.push(Pending { is_current: true, ..row });
+    pub fn put_current(&mut self, key: &[u8], record: &[u8]) {
+        let row = self.frame(Table::History, PUT, key, |bytes| bytes.extend_from_slice(record));
+        self.push(Pending { is_current: true, ..row });
+    }
+
+    /// Like [`Rows::put_current`], for a record that is among these rows. Returns false if it is not.
+    pub fn put_own_current(&mut self, uid: u64, key: &[u8]) -> bool {
+        let own = self.index[Table::Person as usize].get(&id_key(uid)[..]);
+        let Some(record) = own.and_then(|at| self.rows[*at].value()) else { return false };
+        let row = self.frame(Table::History, PUT, key, |bytes| bytes.extend_from_within(record));
+        self.push(Pending { is_current: true, ..row });
+        true
     }
 
     /// Deletes a row.
     pub fn delete(&mut self, table: Table, key: &[u8]) {
         let row = self.frame(table, DELETE, key, |_| ());
-        self.rows.push(Pending { value_end: None, ..row });
+        self.push(Pending { value_end: None, ..row });
     }
 
-    /// All rows in the form sent to other nodes.
-    pub fn into_changes(self) -> Vec<RowChange> {
-        let bytes = Bytes::from(self.bytes);
-        let change = |row: Pending| {
+    /// Writes or deletes a row that the leader has decided. No command is decided on such rows, so only records can be looked up.
+    pub fn copy(&mut self, table: Table, key: &[u8], value: Option<&[u8]>) {
+        let operation = if value.is_some() { PUT } else { DELETE };
+        let row =
+            self.frame(table, operation, key, |bytes| bytes.extend_from_slice(value.unwrap_or_default()));
+        let row = Pending { value_end: value.and(row.value_end), ..row };
+        if table == Table::Person { self.push(row) } else { self.rows.push(row) }
+    }
+
+    fn push(&mut self, row: Pending) {
+        let key = row.key(&self.bytes);
+        let is_only_appended =
+            row.table == Table::Superseded || (row.table == Table::Meta && key.starts_with(WRITE_RECORDS));
+        if !is_only_appended {
+            self.index[row.table as usize].insert(Key::from_slice(key), self.rows.len());
+        }
+        self.rows.push(row);
+    }
+
+    /// The value of the last row with this key; `Some(None)` if that row is a deletion.
+    pub fn get(&self, table: Table, key: &[u8]) -> Option<Option<&[u8]>> {
+        self.index[table as usize].get(key).map(|at| self.value(*at))
+    }
+
+    /// The first key from a bound on, and its value as in [`Rows::get`].
+    pub fn first(&self, table: Table, from: Bound<&[u8]>) -> Option<(&[u8], Option<&[u8]>)> {
+        let (key, at) = self.index[table as usize].range::<[u8], _>((from, Bound::Unbounded)).next()?;
+        Some((key, self.value(*at)))
+    }
+
+    /// True if a row of this table can be looked up.
+    pub fn changes(&self, table: Table) -> bool {
+        !self.index[table as usize].is_empty()
+    }
+
+    fn value(&self, at: usize) -> Option<&[u8]> {
+        self.rows[at].value().map(|range| &self.bytes[range])
+    }
+
+    /// All rows in the form sent to other nodes. They share this buffer.
+    pub fn to_changes(self: &Arc<Self>) -> Vec<RowChange> {
+        let bytes = Bytes::from_owner(Buffer(self.clone()));
+        let change = |row: &Pending| {
             let value = |range: Range<usize>| {
                 if row.is_current {
                     Change::Current(store::Blank {})
@@ -157,7 +228,7 @@ impl Rows {
                 change: row.value().map(value),
             }
         };
-        self.rows.into_iter().map(change).collect()
+        self.rows.iter().map(change).collect()
     }
 
     /// Appends a row to the buffer. `value` appends its value.
@@ -236,6 +307,8 @@ impl Written {
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::store::PersonRow;
+
     use super::*;
 
     /// The hash of entry 3 of leader 2 in term 1, as the documentation of this module defines it.
@@ -261,7 +334,7 @@ mod tests {
         let encoded = record.to_value();
         let mut rows = Rows::default();
         rows.begin(&[9; 32], id);
-        rows.put_current(b"old", &record);
+        rows.put_current(b"old", &encoded);
         rows.put(b"new", &record);
         let first = rows.end();
         assert_eq!(
@@ -281,7 +354,7 @@ mod tests {
 
         assert_eq!(rows.bytes(), "oldnewemptygone".len() + 2 * encoded.len() + 4 * 4);
         let (keys, changes): (Vec<_>, Vec<_>) =
-            rows.into_changes().into_iter().map(|row| (row.key, row.change)).unzip();
+            Arc::new(rows).to_changes().into_iter().map(|row| (row.key, row.change)).unzip();
         assert_eq!(keys, ["old", "new", "empty", "gone"]);
         let value = |bytes: &[u8]| Some(Change::Value(Bytes::copy_from_slice(bytes)));
         assert_eq!(changes, [Some(Change::Current(store::Blank {})), value(&encoded), value(&[]), None]);

@@ -16,29 +16,21 @@
 //! History compaction deletes old versions, including any that an existing view still needs. Every read therefore ends by
 //! checking that the view's revision has not been compacted (`StateView::unless_compacted`). If it has, the read fails.
 
-use std::cell::RefCell;
 use std::fmt;
 use std::sync::Arc;
 
-use dancu_domain::command::{Alias, Counters, View, leads_to};
+use dancu_domain::command::{Alias, Counters, leads_to};
 use dancu_domain::editions;
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::{Policies, PolicyKey};
 use dancu_proto::registry::{ConsentRecord, Person};
-use dancu_proto::store::{
-    AuditLogRow, GuessRow, HolderRow, NodeRow, OfficerReadsRow, PersonRow, PersonalIdRow, PolicyRow,
-    ReceiptKeysRow, policy_row,
-};
+use dancu_proto::store::{GuessRow, HolderRow, OfficerReadsRow, PersonRow, PolicyRow, policy_row};
 use dancu_runtime::reads;
-use rocksdb::{DBRawIterator, ReadOptions};
 
 use super::generation::Generation;
 use super::partial;
 use super::position::{FirstRevision, Position};
-use super::tables::{
-    Row, Table, audit_log_key, consents_of, holder_key, holder_prefix, id_key, id_of, policy_key,
-    receipt_keys_key, shared_part,
-};
+use super::tables::{Row, Table, consents_of, holder_prefix, id_key, id_of, policy_key};
 use crate::storage::error::StorageError;
 
 /// The position at which to read.
@@ -291,7 +283,7 @@ impl StateView {
         let view = self.clone().of_fields(alias.fields().iter().fold(self.fields, |all, it| all.with(*it)));
         reads::cache_first(|| {
             let mut holders = Vec::new();
-            for holder in Tables::new(&self.generation).all_holders(alias) {
+            for holder in self.all_holders(alias) {
                 if holders.len() == limit {
                     break;
                 }
@@ -307,7 +299,20 @@ impl StateView {
 
     /// All past and present holders of an alias, by uid.
     pub(super) fn holder_rows(&self, alias: &Alias) -> Result<Vec<(u64, HolderRow)>, StorageError> {
-        reads::cache_first(|| Tables::new(&self.generation).all_holders(alias).collect())
+        reads::cache_first(|| self.all_holders(alias).collect())
+    }
+
+    fn all_holders(&self, alias: &Alias) -> impl Iterator<Item = Result<(u64, HolderRow), StorageError>> {
+        let prefix = holder_prefix(alias);
+        self.generation.holders(alias).filter_map(move |row| {
+            let (key, value) = match row {
+                Ok(row) => row,
+                Err(error) => return Some(Err(error)),
+            };
+            // A different length means a different, longer number.
+            let uid = id_of(Table::Alias, &key[prefix.len()..]).ok()?;
+            Some(HolderRow::from_value(&value).map(|row| (uid, row)))
+        })
     }
 
     /// A person's version at this view; `None` if there was none. Does not follow merges.
@@ -412,142 +417,5 @@ pub(super) fn consent_in(row: PolicyRow) -> Option<ConsentRecord> {
     match row.row {
         Some(policy_row::Row::Consent(consent)) => Some(consent),
         _ => None,
-    }
-}
-
-/// The tables, as one call of `apply` reads them to decide commands.
-pub(super) struct Tables<'a> {
-    generation: &'a Generation,
-    /// The policies in memory; `None` if only rows are looked up.
-    policies: Option<&'a Arc<Policies>>,
-    /// One iterator for all searches for holders: creating one takes as long as a search.
-    holders: RefCell<Option<DBRawIterator<'a>>>,
-    /// The last personal id looked up: a write looks up both its holder and whether it is free.
-    last_id: RefCell<Option<(String, Option<PersonalIdRow>)>>,
-}
-
-impl<'a> Tables<'a> {
-    /// The tables of a generation. Nothing may be written to it while they are in use.
-    pub fn new(generation: &'a Generation) -> Self {
-        Self { generation, policies: None, holders: RefCell::default(), last_id: RefCell::default() }
-    }
-
-    /// Like [`Tables::new`], but with the in-memory policies, which decisions about policies need.
-    pub fn with_policies(generation: &'a Generation, policies: &'a Arc<Policies>) -> Self {
-        Self { policies: Some(policies), ..Self::new(generation) }
-    }
-
-    /// All past and present holders of an alias, by uid, and whether they no longer have it.
-    pub fn all_holders(
-        &self,
-        alias: &Alias,
-    ) -> impl Iterator<Item = Result<(u64, HolderRow), StorageError>> + use<'a> {
-        let prefix = holder_prefix(alias);
-        let rows = self.generation.holders(alias);
-        rows.filter_map(move |row| {
-            let (key, value) = match row {
-                Ok(row) => row,
-                Err(error) => return Some(Err(error)),
-            };
-            // A different length means a different, longer number.
-            let uid = id_of(Table::Alias, &key[prefix.len()..]).ok()?;
-            Some(HolderRow::from_value(&value).map(|row| (uid, row)))
-        })
-    }
-}
-
-impl Tables<'_> {
-    /// The uids of the first `limit` wanted rows of an alias, in ascending order.
-    fn alias_rows(
-        &self,
-        alias: &Alias,
-        limit: usize,
-        is_wanted: fn(&HolderRow) -> bool,
-    ) -> Result<Vec<u64>, StorageError> {
-        let first = holder_key(alias, 0);
-        let prefix = shared_part(&first);
-        reads::access(|| {
-            let mut kept = self.holders.borrow_mut();
-            let rows = kept.get_or_insert_with(|| self.generation.all_holders());
-            let mut holders = Vec::new();
-            rows.seek(&first);
-            while holders.len() < limit
-                && let Some((key, value)) = rows.item()
-                && key.starts_with(prefix)
-            {
-                // A different length means a different, longer number.
-                if let Ok(uid) = id_of(Table::Alias, &key[prefix.len()..])
-                    && is_wanted(&HolderRow::from_value(value)?)
-                {
-                    holders.push(uid);
-                }
-                rows.next();
-            }
-            rows.status().map_err(|error| self.generation.read_failed(error))?;
-            Ok(holders)
-        })
-    }
-}
-
-impl View for Tables<'_> {
-    type Error = StorageError;
-
-    fn person(&self, uid: u64) -> Result<Option<Arc<PersonRow>>, StorageError> {
-        Ok(self.generation.row(&id_key(uid))?.map(Arc::new))
-    }
-
-    fn version_before(&self, uid: u64, revision: u64) -> Result<Option<Arc<PersonRow>>, StorageError> {
-        let Some(newest) = revision.checked_sub(1) else { return Ok(None) };
-        let row = self.generation.versions(uid, newest).next().transpose()?;
-        row.map(|(_, value)| PersonRow::from_value(&value).map(Arc::new)).transpose()
-    }
-
-    fn personal_id(&self, number: &str) -> Result<Option<PersonalIdRow>, StorageError> {
-        let mut last = self.last_id.borrow_mut();
-        if let Some((_, row)) = last.as_ref().filter(|(known, _)| known == number) {
-            return Ok(row.clone());
-        }
-        let row = self.generation.personal_id(number)?;
-        *last = Some((number.to_owned(), row.clone()));
-        Ok(row)
-    }
-
-    fn holders(&self, alias: &Alias, limit: usize) -> Result<Vec<u64>, StorageError> {
-        self.alias_rows(alias, limit, |row| row.removed_revision == 0)
-    }
-
-    fn former_holders(&self, alias: &Alias) -> Result<Vec<u64>, StorageError> {
-        self.alias_rows(alias, usize::MAX, |row| row.removed_revision != 0)
-    }
-
-    fn node(&self, id: u64) -> Result<Option<NodeRow>, StorageError> {
-        self.generation.row(&id_key(id))
-    }
-
-    fn audit_log(&self, node_id: u64) -> Result<Option<AuditLogRow>, StorageError> {
-        self.generation.row(&audit_log_key(node_id))
-    }
-
-    fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, StorageError> {
-        self.generation.row(&policy_key(key))
-    }
-
-    fn policies(&self) -> Arc<Policies> {
-        self.policies.cloned().unwrap_or_default()
-    }
-
-    fn receipt_keys(&self, node_id: u64) -> Result<Option<ReceiptKeysRow>, StorageError> {
-        self.generation.row(&receipt_keys_key(node_id))
-    }
-
-    fn live_node_named(&self, name: &str) -> Result<Option<u64>, StorageError> {
-        for row in self.generation.rows_from(Table::Node, &[], ReadOptions::default()) {
-            let (key, value) = row?;
-            let node = NodeRow::from_value(&value)?;
-            if !node.retired && node.name == name {
-                return id_of(Table::Node, &key).map(Some);
-            }
-        }
-        Ok(None)
     }
 }

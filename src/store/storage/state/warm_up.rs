@@ -140,5 +140,8 @@ fn load(
         }
         generation.projection.put(table, &key, Some(&value), Source::Load);
     }
+    if table == Table::Alias {
+        generation.projection.mark_ids_loaded();
+    }
     Ok(None)
 }

@@ -16,8 +16,8 @@ use rocksdb::ReadOptions;
 use super::generation::Generation;
 use super::position::Position;
 use super::rows::Rows;
+use super::staged::Tables;
 use super::tables::{Table, WRITE_LOG_START_KEY, WRITE_RECORDS, id_of, write_record_key};
-use super::view::Tables;
 use super::{StateStore, changes};
 use crate::storage::codec;
 use crate::storage::error::StorageError;
@@ -33,11 +33,12 @@ pub struct WriteRecords {
 
 /// Appends a record to the write log.
 pub(super) fn add(rows: &mut Rows, position: &mut Position, record: AccessRecord) {
-    append(rows, position, &codec::encode(&AccessRecord { position: position.recorded_writes, ..record }));
+    let record = AccessRecord { position: position.recorded_writes, ..record };
+    append(rows, position, |bytes| codec::encode_onto(bytes, &record));
 }
 
-fn append(rows: &mut Rows, position: &mut Position, record: &[u8]) {
-    rows.put_value(Table::Meta, &write_record_key(position.recorded_writes), record);
+fn append(rows: &mut Rows, position: &mut Position, encode: impl FnOnce(&mut Vec<u8>)) {
+    rows.put_with(Table::Meta, &write_record_key(position.recorded_writes), encode);
     position.recorded_writes += 1;
 }
 
@@ -109,7 +110,9 @@ impl StateStore {
     pub fn put_write_records(&self, records: &[Bytes]) -> Changes {
         let (before, earliest_expiry) = self.position_to_decide_on();
         let (mut rows, mut after) = (Rows::default(), before.clone());
-        records.iter().for_each(|record| append(&mut rows, &mut after, record));
-        changes::encode(&before, &after, rows, earliest_expiry, None)
+        for record in records {
+            append(&mut rows, &mut after, |bytes| bytes.extend_from_slice(record));
+        }
+        changes::encode(&before, &after, &rows.into(), earliest_expiry, None)
     }
 }

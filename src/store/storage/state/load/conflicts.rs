@@ -29,8 +29,8 @@ use crate::storage::files;
 use crate::storage::state::generation::{self, Generation};
 use crate::storage::state::position::Position;
 use crate::storage::state::rows::Rows;
+use crate::storage::state::staged::Tables;
 use crate::storage::state::tables::{Table, holder_key, id_key, personal_id_key};
-use crate::storage::state::view::Tables;
 use crate::storage::state::{OnStall, options};
 
 /// Number of contested people per write.

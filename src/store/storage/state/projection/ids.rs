@@ -35,16 +35,25 @@ struct Groups {
     entries: BTreeMap<u64, Vec<u64>>,
     /// True once an id was refused.
     is_full: bool,
+    /// True once the load has offered all stored ids.
+    is_loaded: bool,
 }
 
 impl IdIndex {
-    /// The row of a personal id, if the index has it. `None` does not mean that there is no row.
-    pub fn get(&self, number: &[u8]) -> Option<PersonalIdRow> {
+    /// See [`super::Projection::personal_id`].
+    pub fn get(&self, number: &[u8]) -> Option<Option<PersonalIdRow>> {
         let (group, place) = split(number)?;
         let groups = self.0.read();
-        let entries = groups.entries.get(&group)?;
-        let person_uid = entries[find(entries, place).ok()?] & UID_MASK;
-        (person_uid != LOOK_UP).then(|| PersonalIdRow { person_uid, ..PersonalIdRow::default() })
+        let entry = groups.entries.get(&group).and_then(|entries| Some(entries[find(entries, place).ok()?]));
+        match entry.map(|entry| entry & UID_MASK) {
+            None => (groups.is_loaded && !groups.is_full).then_some(None),
+            Some(LOOK_UP) => None,
+            Some(person_uid) => Some(Some(PersonalIdRow { person_uid, ..PersonalIdRow::default() })),
+        }
+    }
+
+    pub fn mark_loaded(&self) {
+        self.0.write().is_loaded = true;
     }
 
     /// True if the index accepts no more ids.
@@ -56,7 +65,7 @@ impl IdIndex {
     pub fn put(&self, number: &[u8], value: Option<&[u8]>, source: Source, budget: &Budget) {
         let Some((group, place)) = split(number) else { return };
         let entry = place << UID_BITS | value.map_or(LOOK_UP, uid_in);
-        let Groups { entries: groups, is_full } = &mut *self.0.write();
+        let Groups { entries: groups, is_full, .. } = &mut *self.0.write();
         if *is_full && !groups.contains_key(&group) {
             return;
         }
@@ -132,7 +141,7 @@ mod tests {
         let (index, budget) = (IdIndex::default(), Budget::new(1 << 20));
         let answer = |number: &str, row: PersonalIdRow| {
             index.put(number.as_bytes(), Some(&row.to_value()), Source::Write, &budget);
-            index.get(number.as_bytes())
+            index.get(number.as_bytes()).map(Option::unwrap)
         };
         assert_eq!(answer("999999999999", row(UID_MASK)), Some(row(UID_MASK)));
         assert_eq!(answer("999999999999", row(UID_MASK + 2)), None);
@@ -159,10 +168,16 @@ mod tests {
                 table.insert(written, new);
                 index.put(&loaded, Some(&old.to_value()), Source::Load, &budget);
             }
-            for (number, row) in table {
+            assert_eq!(index.get(&number(100)), None, "an id may still be loaded");
+            index.mark_loaded();
+            for number in (0..=100).map(number) {
+                let row = table.get(&number);
                 match index.get(&number) {
-                    Some(answer) => assert_eq!(answer, row, "seed {seed}"),
-                    None => assert!(index.is_full() || !row.earlier_uids.is_empty(), "seed {seed}"),
+                    Some(answer) => assert_eq!(answer.as_ref(), row, "seed {seed}"),
+                    None => assert!(
+                        index.is_full() || row.is_some_and(|it| !it.earlier_uids.is_empty()),
+                        "seed {seed}"
+                    ),
                 }
             }
         }

@@ -4,7 +4,8 @@
 //! - `pages` maps each uid to the `summary` of its record. Summaries are kept only if there is room for everybody's.
 //!
 //! The projection is exact, but may be incomplete: whatever it lacks is read from the tables. It lacks an entry that the
-//! background load has not reached (see `warm_up`), that is unusually large, or for which there was no room.
+//! background load has not reached (see `warm_up`), that is unusually large, or for which there was no room. Once all ids are
+//! loaded, and until one is refused, the projection also knows that an id is unassigned.
 //!
 //! # Consistency
 //! The writer updates the projection after RocksDB, and before it publishes the new revision. Like a row, an entry may therefore be
@@ -93,8 +94,13 @@ impl Projection {
         }
     }
 
-    /// The row of a personal id, if the projection has it. `None` does not mean that there is no row.
-    pub fn personal_id(&self, number: &str) -> Option<PersonalIdRow> {
+    /// Records that the load has read all personal ids.
+    pub fn mark_ids_loaded(&self) {
+        self.ids.mark_loaded();
+    }
+
+    /// The row of a personal id, or `Some(None)` if there is certainly none. `None` means that it must be looked up.
+    pub fn personal_id(&self, number: &str) -> Option<Option<PersonalIdRow>> {
         self.ids.get(number.as_bytes()).filter(|_| !self.is_disabled())
     }
 

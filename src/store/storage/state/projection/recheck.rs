@@ -63,7 +63,7 @@ impl Projection {
         let number = person.filter(|person| person.merged_into == 0).map(|person| person.personal_id);
         let holder = number.and_then(|number| self.personal_id(&number));
         let expected = summary::of(row);
-        Ok(holder.is_none_or(|holder| holder.person_uid == uid)
+        Ok(holder.is_none_or(|holder| holder.is_some_and(|holder| holder.person_uid == uid))
             && self.summaries.read(uid, |kept| Some(kept) == expected.as_deref()).unwrap_or(true))
     }
 }
