@@ -37,6 +37,7 @@ use super::{Step, Stop, View, plates};
 use crate::credential::{has_ended, is_for_citizens, is_ruled_out, issued_after, may_be_citizen};
 use crate::fields::RESIDENCE_SINCE;
 use crate::level::{CHANGES, STANDING};
+use crate::policy::located;
 use crate::{date, facts};
 
 /// The maximum size of a household in a cluster version. It is large because the tenants of a boarding house share one
@@ -50,11 +51,15 @@ pub(super) fn all<V: View>(people: &Drafts<'_, V>) -> Step<V> {
     for draft in people.drafts().values() {
         let born = draft.after.birth_date;
         if draft.before().is_none_or(|before| before.birth_date != born) {
-            people.not_in_future(born.as_ref(), &at(draft, "birth_date"))?;
+            located(|field| people.not_in_future(born.as_ref(), field), || at(draft, "birth_date"))?;
         }
         let since = |person: &Person| person.physical_status.and_then(|status| status.since);
         if draft.before().is_none_or(|before| since(before) != since(&draft.after)) {
-            people.not_in_future(since(&draft.after).as_ref(), &at(draft, "physical_status.since"))?;
+            let since = since(&draft.after);
+            located(
+                |field| people.not_in_future(since.as_ref(), field),
+                || at(draft, "physical_status.since"),
+            )?;
         }
         if let Some(moved) = &draft.after.permanent_residence_since
             && draft.before().is_none_or(|before| before.permanent_residence_since != Some(*moved))

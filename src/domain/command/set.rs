@@ -12,6 +12,7 @@ use prost::Message;
 use super::context::{Applied, CommandContext, WriteContext};
 use super::trail::Trail;
 use super::{Counters, Decision, Effect, Overlay, Step, Stop, View, decision, next, write};
+use crate::policy::located;
 use crate::validate;
 
 /// Decides a single write. A rejected write is reported as the write's outcome. An invalid context rejects the whole command.
@@ -35,7 +36,7 @@ pub(super) fn several<V: View>(
     validate::context_for_write(at.origin.context)?;
     validate::writes(&set.writes)?;
     for (position, write) in set.writes.iter().enumerate() {
-        at.origin.licence.may_do(write, &format!("writes[{position}]"))?;
+        located(|path| at.origin.licence.may_do(write, path), || format!("writes[{position}]"))?;
     }
     let (outcomes, effects, counters) = match Atomicity::try_from(set.atomicity) {
         Ok(Atomicity::Each) => each(at, &set.writes, trail)?,

@@ -61,6 +61,7 @@ pub use licence::{Licence, is_sensitive, is_sensitive_attribute};
 use papers::Papers;
 pub use token::KEY_BYTES;
 use token::TokenKey;
+pub(crate) use writes::located;
 pub use writes::needs_of;
 
 use dancu_messages::{Text, api};

@@ -68,14 +68,17 @@ impl Licence {
                 (!person.protections.is_empty(), Operation::Protect, "protections"),
             ];
             for (_, operation, part) in papers.into_iter().filter(|(is_given, ..)| *is_given) {
-                self.may(operation, &joined(at, &format!("{field}.{part}")))?;
+                located(|at| self.may(operation, at), || joined(at, &format!("{field}.{part}")))?;
             }
             for paper in &person.credentials {
-                self.may_change(paper.r#type, &joined(at, &format!("{field}.credentials")))?;
+                located(
+                    |at| self.may_change(paper.r#type, at),
+                    || joined(at, &format!("{field}.credentials")),
+                )?;
             }
         }
         for (field, key) in named(write) {
-            self.may_name(&key, &joined(at, &field))?;
+            located(|at| self.may_name(&key, at), || joined(at, &field))?;
         }
         if let Some(Kind::Credential(change)) = &write.write {
             let (kind, field) = match &change.change {
@@ -102,7 +105,7 @@ impl Licence {
         }
         if let Some(Kind::Patch(patch)) = &write.write {
             for path in patch.update_mask.iter().flat_map(|mask| &mask.paths) {
-                self.may_patch(path, &joined(at, "patch.update_mask"))?;
+                located(|at| self.may_patch(path, at), || joined(at, "patch.update_mask"))?;
             }
         }
         Ok(())
@@ -161,6 +164,14 @@ pub(super) fn added(write: &Write) -> Option<(&Person, &'static str)> {
         },
         _ => None,
     }
+}
+
+/// Runs a check that takes the path of a field, and builds that path only if the check fails.
+pub(crate) fn located(
+    check: impl Fn(&str) -> Result<(), Rejection>,
+    path: impl FnOnce() -> String,
+) -> Result<(), Rejection> {
+    check("").or_else(|_| check(&path()))
 }
 
 fn joined(at: &str, field: &str) -> String {

@@ -285,14 +285,14 @@ impl Reader {
     /// Why the row is not a valid person.
     pub fn person(&self, row: Row) -> Result<Read, Box<Reject>> {
         let Row { line, content } = row;
-        let mut trace = Trace::default();
+        let (mut trace, mut is_plain) = (Trace::default(), false);
         let (person, row) = match (content, self.sheet(line)) {
             (Ok(Content::Cells(row)), Some(sheet)) => match self.raggedness(sheet, &row) {
                 Some(why) => (Err(broken(why)), Vec::new()),
                 None => (sheet.mapping.person(&row, &mut trace).map_err(|fault| fault.rejection), row),
             },
             (Ok(Content::Object(object)), _) => {
-                let person = json::read(&object).and_then(in_unicode);
+                let person = json::read(&object).and_then(|person| in_unicode(person, &mut is_plain));
                 (person.map(|person| (person, Absent::new())), Vec::new())
             }
             (Ok(Content::Cells(_)), None) => unreachable!("a table has a mapping"),
@@ -300,7 +300,7 @@ impl Reader {
         };
         match person {
             Ok((mut person, absent)) => {
-                let normalised = json::normalise(&mut person);
+                let normalised = !is_plain && json::normalise(&mut person);
                 let origin = Origin { line, absent, row };
                 match plausible(&person, &self.today) {
                     Ok(()) => {
@@ -341,19 +341,21 @@ impl Reader {
 }
 
 /// Replaces unusual spaces, as in tables. Rejects text in a legacy encoding and text with lost letters, which the rules
-/// of a record do not detect.
-fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
+/// of a record do not detect. Sets `is_plain` if all characters are ordinary.
+fn in_unicode(mut person: Person, is_plain: &mut bool) -> Result<Person, Rejection> {
     let wrong = |text: &str| match Legacy::of(text) {
         Some(legacy) => Some(written_in(legacy)),
         None => has_lost_letters(text).then(|| m::ENCODING_LOST_LETTERS.into()),
     };
     let mut found = None;
+    *is_plain = true;
     person.texts(&mut |text| {
         if text.chars().all(is_ordinary) {
             found =
                 found.take().or_else(|| Legacy::of(text).map(|legacy| (text.clone(), written_in(legacy))));
             return;
         }
+        *is_plain = false;
         for plain in [text::narrow, text::free] {
             if let Cow::Owned(plain) = plain(text) {
                 *text = plain;
@@ -366,7 +368,7 @@ fn in_unicode(mut person: Person) -> Result<Person, Rejection> {
     Err(reject(ErrorReason::NameCharset, field, why))
 }
 
-/// Whether a character needs no cleaning and cannot stand for a lost letter. Nearly all text has only such characters.
+/// Whether a character needs no cleaning or normalization, and cannot stand for a lost letter. Nearly all text has only such characters.
 fn is_ordinary(c: char) -> bool {
     c != '?' && matches!(c, ' '..='~' | '\u{C0}'..='\u{24F}' | '\u{1E00}'..='\u{1EFF}')
 }

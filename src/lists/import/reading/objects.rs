@@ -36,13 +36,12 @@ pub fn next(lines: &mut Lines) -> Result<Option<Numbered<Vec<u8>>>, Failure> {
 
 /// The object that begins here, or the rejection of its line.
 fn object(lines: &mut Lines, number: u64, mut begun: Vec<u8>) -> Result<Numbered<Vec<u8>>, Failure> {
-    let mut nesting = Nesting::default();
-    let mut end = nesting.end(&begun);
-    if let Some(end) = end.filter(|end| begun[*end..].iter().all(u8::is_ascii_whitespace)) {
-        // Usually an object has a line of its own.
-        begun.truncate(end);
+    if is_one_object(begun.trim_ascii_end()) {
+        begun.truncate(begun.trim_ascii_end().len());
         return Ok((number, Ok(begun)));
     }
+    let mut nesting = Nesting::default();
+    let mut end = nesting.end(&begun);
     let mut object = begun.clone();
     let mut rest: Vec<Line> = Vec::new();
     while end.is_none() && nesting.depth > 0 && object.len() <= MAX_LINE {
@@ -69,6 +68,20 @@ fn object(lines: &mut Lines, number: u64, mut begun: Vec<u8>) -> Result<Numbered
         lines.put_back(vec![Line { number, text: behind }]);
     }
     Ok((number, Ok(object)))
+}
+
+/// Recognizes the usual line: one object without escapes. Unlike [`Nesting::end`], the loop has no branches to mispredict.
+fn is_one_object(line: &[u8]) -> bool {
+    let Some((b'}', inside)) = line.split_last() else { return false };
+    let (mut depth, mut lowest, mut in_text) = (0, 1, false);
+    for &byte in inside {
+        in_text ^= byte == b'"';
+        // Square brackets differ from braces only in this bit.
+        let brace = byte | 0x20;
+        depth += i32::from(!in_text) * (i32::from(brace == b'{') - i32::from(brace == b'}'));
+        lowest = lowest.min(depth);
+    }
+    (depth, lowest, in_text) == (1, 1, false) && !inside.contains(&b'\\')
 }
 
 /// The rest of the line to which a piece belongs, cut off one piece after `MAX_LINE`.
@@ -145,6 +158,20 @@ mod tests {
             })
             .map(|(line, text)| (line, text.split_whitespace().collect()))
             .collect()
+    }
+
+    #[test]
+    fn shortcut_accepts_exactly_the_objects_without_escapes() {
+        const BYTES: &[u8] = b"{}[]\"\\a";
+        for length in 1..=6 {
+            for number in 0..BYTES.len().pow(length) {
+                let line: Vec<_> =
+                    (0..length).map(|at| BYTES[number / BYTES.len().pow(at) % BYTES.len()]).collect();
+                let is_whole = Nesting::default().end(&line) == Some(line.len());
+                let expected = is_whole && line.len() > 1 && line.ends_with(b"}") && !line.contains(&b'\\');
+                assert_eq!(is_one_object(&line), expected, "{}", line.escape_ascii());
+            }
+        }
     }
 
     fn found(expected: &[(u64, &str)]) -> Vec<(u64, String)> {
