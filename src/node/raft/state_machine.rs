@@ -25,7 +25,7 @@ const MAX_ENTRIES_PER_WRITE: usize = 256;
 
 /// Entries up to this total size are applied on the current thread, because handing one or two writes to another thread takes as
 /// long as the writes themselves. They go to another thread after all if they need the disk.
-const MAX_INLINE_BYTES: usize = 16 << 10;
+pub(super) const MAX_INLINE_BYTES: usize = 16 << 10;
 
 /// How often a snapshot checks whether a quorum has confirmed its state.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

@@ -43,6 +43,8 @@ pub fn encode(message: &impl Message) -> Vec<u8> {
 
 /// Like [`encode`], but appends to a buffer.
 pub fn encode_onto(bytes: &mut Vec<u8>, message: &impl Message) {
+    #[cfg(test)]
+    crate::testing::counts::add(|counts| &mut counts.encoded_rows);
     bytes.push(FORMAT);
     message.encode_raw(bytes);
 }
@@ -64,6 +66,8 @@ pub fn decode_onto<M: Message>(what: &str, bytes: &[u8], message: M) -> Result<M
 }
 
 fn merge<M: Message>(what: &str, body: &[u8], mut message: M) -> Result<M, StorageError> {
+    #[cfg(test)]
+    crate::testing::counts::add(|counts| &mut counts.decoded_rows);
     match message.merge(body) {
         Ok(()) => Ok(message),
         Err(e) => Err(StorageError::corrupt(what, format!("it cannot be decoded ({e})"))),

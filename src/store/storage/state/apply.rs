@@ -13,8 +13,10 @@
 //! - an entry that also includes the commands behind its rows, if this node evaluates those commands to check the leader's
 //!   result.
 
+use std::sync::Arc;
+
 use dancu_domain::level::CHANGES;
-use dancu_proto::store::{self, Entry, LogId, Membership, Reply, entry};
+use dancu_proto::store::{Entry, LogId, Membership, Reply, entry};
 use prost::Message;
 
 use super::chain::StateHash;
@@ -24,6 +26,7 @@ use super::compact;
 use super::decide::{DecidedBy, EntryBuilder};
 use super::generation::Generation;
 use super::position::Position;
+use super::prepared::PreparedEntry;
 use super::rows::Written;
 use super::staged::Tables;
 use crate::storage::error::StorageError;
@@ -82,7 +85,7 @@ pub(super) fn apply(
     let (mut differs, mut unproven, mut carries_rows) = (None, None, None);
     for entry in entries {
         let id = builder.next_id(entry)?;
-        let work = DecodedEntry::of(id, entry)?;
+        let work = DecodedEntry::of(generation, id, entry)?;
         let other_kind =
             work.carries_rows().is_some_and(|it| carries_rows.is_some_and(|before| before != it));
         let must_begin = work.reads_tables() || builder.compacted > 0 || other_kind;
@@ -93,7 +96,7 @@ pub(super) fn apply(
         let outcome = builder.entry(id, &work)?;
         if let DecodedEntry::Changes(changed) = &work
             && outcome.took_effect
-            && let Some(account) = checkable_account(changed)
+            && let Some(account) = checkable_account(&changed.changes)
         {
             let again = changes::decide_again(generation, before, earliest_expiry, id, account)?;
             differs = differs.or((!again.is_alike(&builder.position)).then_some(id));
@@ -120,11 +123,11 @@ enum DecodedEntry<'a> {
     Nothing,
     Batch(Commands),
     Membership(&'a Membership),
-    Changes(store::Changes),
+    Changes(Arc<PreparedEntry>),
 }
 
 impl<'a> DecodedEntry<'a> {
-    fn of(id: LogId, entry: &'a Entry) -> Result<Self, StorageError> {
+    fn of(generation: &Generation, id: LogId, entry: &'a Entry) -> Result<Self, StorageError> {
         let undecodable = |error| undecodable(id, &error);
         let work = match &entry.payload {
             Some(entry::Payload::Blank(_)) => Ok(Self::Nothing),
@@ -133,7 +136,7 @@ impl<'a> DecodedEntry<'a> {
                 Commands::decode(bytes.clone()).map(Self::Batch).map_err(undecodable)
             }
             Some(entry::Payload::Changes(bytes)) => {
-                store::Changes::decode(bytes.clone()).map(Self::Changes).map_err(undecodable)
+                generation.prepared.get(bytes).map(Self::Changes).map_err(undecodable)
             }
             None => Err(StorageError::corrupt(
                 format!("log entry {}", id.index),
@@ -142,7 +145,8 @@ impl<'a> DecodedEntry<'a> {
         }?;
         let (level, raised_by) = match &work {
             Self::Batch(Commands { batch, .. }) => (batch.level, batch.raised_by.as_str()),
-            Self::Changes(changes) => changes
+            Self::Changes(entry) => entry
+                .changes
                 .counters
                 .as_ref()
                 .map_or((0, ""), |counters| (counters.level, counters.raised_by.as_str())),
@@ -156,7 +160,7 @@ impl<'a> DecodedEntry<'a> {
     fn reads_tables(&self) -> bool {
         match self {
             Self::Batch(batch) => compact::requested(batch).is_some(),
-            Self::Changes(changes) => checkable_account(changes).is_some(),
+            Self::Changes(entry) => checkable_account(&entry.changes).is_some(),
             Self::Nothing | Self::Membership(_) => false,
         }
     }

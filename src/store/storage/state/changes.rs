@@ -33,7 +33,7 @@ use super::commands::{Commands, undecodable};
 use super::decide::{DecidedBy, EntryBuilder};
 use super::generation::Generation;
 use super::position::Position;
-use super::replaced;
+use super::prepared::{PreparedEntry, Record};
 use super::rows::Rows;
 use super::staged::Tables;
 use super::tables::{IN_MEMORY_POLICIES, Row, Table, id_key, policy_key};
@@ -81,18 +81,19 @@ impl StateStore {
 
 impl EntryBuilder<'_> {
     /// Writes the rows of an entry. Returns false and changes nothing if the entry was decided on a different state.
-    pub fn write(&mut self, id: LogId, changes: &Changes) -> Result<bool, StorageError> {
+    pub fn write(&mut self, id: LogId, entry: &PreparedEntry) -> Result<bool, StorageError> {
+        let changes = &entry.changes;
         if changes.decided_on != self.position.chain_hash[..] {
             return Ok(false);
         }
-        if !self.has_replaced(changes)? {
+        let Some(records) = entry.records(&self.tables)? else {
             tracing::error!(
                 entry = id.index,
                 "a log entry replaces a record that differs here, and has no effect"
             );
             self.differs = true;
             return Ok(false);
-        }
+        };
         let counters = changes.counters.as_ref().ok_or_else(|| invalid_entry(id, "it has no counters"))?;
         if let Err(why) = self.position.set_counters(counters) {
             // Either the leader's counters are wrong or this node's are. A fault of the leader must not stop the other nodes.
@@ -103,28 +104,24 @@ impl EntryBuilder<'_> {
             self.differs = true;
             return Ok(false);
         }
+        let mut replaced = changes.replaced.iter().map(|listed| listed.uid).zip(records).peekable();
         for row in &changes.rows {
-            self.write_row(id, row)?;
+            // The list is in the order of the rows.
+            self.write_row(id, row, |uid| {
+                replaced.next_if(|(listed, _)| *listed == uid).map(|it| it.1.clone())
+            })?;
         }
         self.earliest_expiry = changes.earliest_expiry_ms;
         Ok(true)
     }
 
-    /// True if this state has the records that the entry replaces: see [`replaced`].
-    fn has_replaced(&self, changes: &Changes) -> Result<bool, StorageError> {
-        for record in &changes.replaced {
-            let here = match self.tables.staged(Table::Person, &id_key(record.uid)) {
-                Some(value) => value.map(crc32fast::hash),
-                None => replaced::checksum(self.tables.generation, record.uid)?,
-            };
-            if here != Some(record.crc32) {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
-
-    fn write_row(&mut self, id: LogId, row: &RowChange) -> Result<(), StorageError> {
+    /// `listed` returns a person's current record if the entry lists it.
+    fn write_row(
+        &mut self,
+        id: LogId,
+        row: &RowChange,
+        listed: impl FnOnce(u64) -> Option<Record>,
+    ) -> Result<(), StorageError> {
         let unknown = || invalid_entry(id, "it writes to a table unknown to this version");
         let table = Table::ALL.into_iter().find(|table| *table as u32 == row.table).ok_or_else(unknown)?;
         match &row.change {
@@ -137,14 +134,10 @@ impl EntryBuilder<'_> {
             Some(Change::Current(_)) => {
                 let short = || invalid_entry(id, "it has no person for the row in the history");
                 let uid = row.key.first_chunk().map(|uid| u64::from_be_bytes(*uid)).ok_or_else(short)?;
-                if self.tables.rows.put_own_current(uid, &row.key) {
-                    return Ok(());
-                }
-                if let Some(value) = self.tables.generation.value(Table::Person, &id_key(uid))? {
-                    self.tables.rows.copy(table, &row.key, Some(&value));
-                } else {
+                match listed(uid).map_or_else(|| self.tables.record(uid), |record| Ok(Some(record)))? {
+                    Some(record) => self.tables.rows.copy(table, &row.key, Some(&record)),
                     // Either only the leader has this record, or this node has lost it.
-                    self.differs = true;
+                    None => self.differs = true,
                 }
             }
             None => {

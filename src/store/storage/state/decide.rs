@@ -27,6 +27,7 @@ use dancu_proto::store::{
 
 use super::commands::{Commands, op_sha256, undecodable};
 use super::position::Position;
+use super::prepared::Record;
 use super::staged::Tables;
 use super::tables::{
     Row, Table, audit_log_key, history_key, holder_key, id_key, personal_id_key, policy_key,
@@ -55,7 +56,7 @@ pub(super) struct EntryBuilder<'a> {
     /// Number of versions deleted by compaction.
     pub compacted: u32,
     /// The stored records that the leader's decisions have replaced, by uid. See `replaced`.
-    pub replaced: Vec<(u64, Arc<[u8]>)>,
+    pub replaced: Vec<(u64, Record)>,
     /// True once a row-carrying entry has contradicted this state, which means that the leader's state differs.
     pub differs: bool,
 }

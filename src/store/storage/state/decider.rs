@@ -34,6 +34,7 @@ use super::changes::{self, RULES_DIGEST};
 use super::commands::Commands;
 use super::decide::{DecidedBy, EntryBuilder};
 use super::position::Position;
+use super::prepared::PreparedEntry;
 use super::rows::Rows;
 use super::staged::Tables;
 use super::{Live, StateStore, compact, replaced};
@@ -64,6 +65,7 @@ struct InFlight {
 struct Evaluated {
     decided: Decided,
     entry: InFlight,
+    prepared: PreparedEntry,
     position: Position,
     earliest_expiry: u64,
 }
@@ -186,7 +188,7 @@ impl Decider {
         commands: &Commands,
         evaluated: Result<Evaluated, StorageError>,
     ) -> Result<Option<Decided>, StorageError> {
-        let Evaluated { decided, entry, position, earliest_expiry } = match evaluated {
+        let Evaluated { decided, entry, prepared, position, earliest_expiry } = match evaluated {
             // The read may have mixed in rows of another leader.
             Err(_) if !self.catch_up(&self.state.live()) => return Ok(None),
             evaluated => evaluated?,
@@ -194,6 +196,7 @@ impl Decider {
         self.compacted = compact::requested(commands).is_some();
         self.earliest_expiry = earliest_expiry;
         self.in_flight.push_back(entry);
+        self.state.live().generation.prepared.keep(&prepared.into());
         self.position = position;
         Ok(Some(decided))
     }
@@ -219,6 +222,8 @@ impl Decider {
         changes.replaced = replaced::list(&replaced);
         let entry = InFlight { hash: position.chain_hash, rows };
         let decided = Decided { id, changes: changes.encode_to_vec(), replies };
-        Ok(Evaluated { decided, entry, position, earliest_expiry })
+        let records = replaced.into_iter().map(|(_, record)| record).collect();
+        let prepared = PreparedEntry::decided(decided.changes.clone().into(), changes, records);
+        Ok(Evaluated { decided, entry, prepared, position, earliest_expiry })
     }
 }

@@ -27,6 +27,7 @@ use super::feed::RecentScans;
 use super::guess_filter::GuessFilter;
 use super::options::{self, Rocks, StateOptions};
 use super::position::{FirstRevision, Position};
+use super::prepared::PreparedEntries;
 use super::projection::{Projection, Source};
 use super::row_cache::RowCache;
 use super::rows::Written;
@@ -185,6 +186,7 @@ pub(super) struct Generation {
     cached_lookups: ReadOptions,
     pub(super) row_cache: RowCache,
     pub(super) projection: Projection,
+    pub(super) prepared: PreparedEntries,
     guess_filter: GuessFilter,
     /// Caches the last revision at a point in time. Only past times are added, so the results never change.
     pub(super) instants: Cache<u64, u64>,
@@ -254,7 +256,7 @@ impl Generation {
         rocks.create_missing_column_families(true);
         let db = DB::open_cf_with_opts(&rocks, &path, tables).map_err(StorageError::rocks("open", &path))?;
         let folder = GenerationDir { path, is_unused: AtomicBool::new(false) };
-        let generation = Arc::new(Self {
+        let generation = Arc::new_cyclic(|this| Self {
             db,
             folder,
             number,
@@ -264,6 +266,7 @@ impl Generation {
             cached_lookups: limited(ReadOptions::default(), true),
             projection: Projection::new(options.projection_bytes),
             row_cache: RowCache::new(options.block_cache_bytes / ROW_CACHE_DIVISOR),
+            prepared: PreparedEntries::new(this.clone()),
             guess_filter: GuessFilter::new(),
             instants: Cache::new(LOOKUP_CACHE_ENTRIES),
             first_added: Cache::new(LOOKUP_CACHE_ENTRIES),
@@ -360,6 +363,8 @@ impl Generation {
     }
 
     pub fn value(&self, table: Table, key: &[u8]) -> Result<Option<Value<'_>>, StorageError> {
+        #[cfg(test)]
+        crate::testing::counts::add(|counts| &mut counts.lookups);
         let missing = match self.row_cache.get(table, key) {
             Ok(cached) => return Ok(Some(Value::Cached(cached))),
             Err(missing) => missing,

@@ -122,6 +122,7 @@ mod outlook;
 mod partial;
 mod position;
 mod prefetch;
+mod prepared;
 mod projection;
 mod receive;
 mod replaced;
@@ -180,6 +181,7 @@ pub use self::outlook::Outlook;
 pub use self::position::FirstRevision;
 pub use self::prefetch::counting_reads;
 pub use self::receive::{Incoming, ReceiveError};
+#[expect(deprecated, reason = "a released path")]
 pub use self::replaced::replaced_by;
 pub use self::resolve::Resolved;
 pub use self::snapshot::{Frozen, Snapshot};

@@ -11,11 +11,8 @@ use futures::executor::block_on;
 use rocksdb::{PerfContext, PerfMetric};
 
 use super::staged::Tables;
-use super::tables::{Table, id_key, request_key};
-use super::{Live, StateStore, StateView, replaced};
-
-/// Up to this many records are looked for in the caches on the current thread.
-const MAX_INLINE_RECORDS: usize = 8;
+use super::tables::{Table, request_key};
+use super::{Live, StateStore, StateView};
 
 /// Runs `work`, and also returns the number of blocks that it read from table files.
 pub fn counting_reads<T>(work: impl FnOnce() -> T) -> (T, u64) {
@@ -59,27 +56,9 @@ impl StateStore {
         drop(command::decide(&tables, position.counters, command));
     }
 
-    /// Starts reading the records that an entry replaces, which are all that applying it needs to read. `changes` is an encoded
-    /// `store::Changes`. Does not wait.
+    /// Prepares an entry that is about to be applied, and starts reading the records that it replaces if they are likely to need the
+    /// disk. `changes` is an encoded `store::Changes`. Does not wait.
     pub fn prefetch_replaced(&self, changes: &Bytes) {
-        let records = replaced::listed_in(changes.clone());
-        if records.is_empty() {
-            return;
-        }
-        // A queued prefetch must not keep the database open.
-        let generation = std::sync::Arc::downgrade(&self.live().generation);
-        let is_small = records.len() <= MAX_INLINE_RECORDS;
-        let start = move || {
-            for record in records {
-                let generation = generation.clone();
-                let read = move || {
-                    generation.upgrade().map(|it| it.value(Table::Person, &id_key(record.uid)).is_ok())
-                };
-                if reads::cached(&read).is_none() {
-                    reads::prefetch(move || _ = read());
-                }
-            }
-        };
-        if is_small { start() } else { reads::prefetch(start) }
+        self.live().generation.prepared.receive(changes);
     }
 }

@@ -13,60 +13,63 @@
 //! listed record changes between the leader's last applied entry and the new entry. A follower can therefore check the list as
 //! soon as it has applied the log up to any position in that range.
 
-use std::sync::Arc;
-
-use bytes::Bytes;
-use dancu_proto::store::{Entry, ReplacedRecord, entry};
+use dancu_proto::store::{Changes, Entry, ReplacedRecord, entry};
 use prost::Message;
+use prost::bytes::Bytes;
 
 use super::StateStore;
-use super::generation::Generation;
-use super::tables::{Table, id_key};
+use super::prepared::Record;
+use super::staged::Tables;
 use crate::storage::error::StorageError;
 use crate::storage::log::LogEntry;
 
-/// `Changes` without the rows, which are slow to decode.
-#[derive(Message)]
-struct OnlyReplaced {
-    #[prost(message, repeated, tag = "6")]
-    replaced: Vec<ReplacedRecord>,
-}
-
-/// The list for these stored records.
-pub(super) fn list(records: &[(u64, Arc<[u8]>)]) -> Vec<ReplacedRecord> {
+/// The list for these records. It has the checksums of their stored bytes, because encoding a record again could yield different
+/// bytes if another release wrote it.
+pub(super) fn list(records: &[(u64, Record)]) -> Vec<ReplacedRecord> {
     records.iter().map(|(uid, record)| ReplacedRecord { uid: *uid, crc32: crc32fast::hash(record) }).collect()
 }
 
-/// The checksum of a record's stored bytes. Encoding the record again could yield different bytes if another release wrote it.
-pub(super) fn checksum(generation: &Generation, uid: u64) -> Result<Option<u32>, StorageError> {
-    Ok(generation.value(Table::Person, &id_key(uid))?.map(|value| crc32fast::hash(&value)))
-}
-
-/// The records that a log entry replaces. Empty if it cannot be decoded, which `apply` reports.
-pub fn replaced_by(entry: &LogEntry) -> Vec<ReplacedRecord> {
-    match Entry::decode(entry.bytes.clone()).ok().and_then(|entry| entry.payload) {
-        Some(entry::Payload::Changes(changes)) => listed_in(changes),
-        _ => Vec::new(),
+/// The encoded `store::Changes` of a log entry, if it has any.
+fn changes_in(entry: &LogEntry) -> Option<Bytes> {
+    match Entry::decode(entry.bytes.clone()).ok()?.payload? {
+        entry::Payload::Changes(changes) => Some(changes),
+        _ => None,
     }
 }
 
-/// Like [`replaced_by`], for an encoded `store::Changes`.
-pub(super) fn listed_in(changes: Bytes) -> Vec<ReplacedRecord> {
-    OnlyReplaced::decode(changes).unwrap_or_default().replaced
+/// The records that a log entry replaces. Empty if it cannot be decoded, which `apply` reports.
+#[deprecated = "nodes check an entry's records without listing them"]
+pub fn replaced_by(entry: &LogEntry) -> Vec<ReplacedRecord> {
+    changes_in(entry).and_then(|changes| Changes::decode(changes).ok()).unwrap_or_default().replaced
 }
 
 impl StateStore {
+    /// True if the current state has the records that a log entry replaces, which are then kept for applying it. Also true if the
+    /// entry cannot be decoded, which `apply` reports. The state must include every entry that the leader had applied when it decided
+    /// this one.
+    ///
+    /// # Errors
+    /// Disk failures.
+    #[doc(hidden)]
+    pub fn has_replaced(&self, entry: &LogEntry) -> Result<bool, StorageError> {
+        let generation = self.live().generation;
+        match changes_in(entry).and_then(|changes| generation.prepared.get(&changes).ok()) {
+            Some(prepared) => Ok(prepared.records(&Tables::new(&generation))?.is_some()),
+            None => Ok(true),
+        }
+    }
+
     /// True if the current state has all these records.
     ///
     /// # Errors
     /// Disk failures.
+    #[deprecated = "nodes check an entry's records without listing them"]
     pub fn has_records(&self, records: &[ReplacedRecord]) -> Result<bool, StorageError> {
         let generation = self.live().generation;
-        for record in records {
-            if checksum(&generation, record.uid)? != Some(record.crc32) {
-                return Ok(false);
-            }
-        }
-        Ok(true)
+        let tables = Tables::new(&generation);
+        records.iter().try_fold(true, |all, listed| {
+            Ok(all
+                && tables.record(listed.uid)?.is_some_and(|record| crc32fast::hash(&record) == listed.crc32))
+        })
     }
 }

@@ -18,7 +18,8 @@ use dancu_proto::store::{
 use dancu_runtime::reads;
 use rocksdb::{DBRawIterator, ReadOptions};
 
-use super::generation::{Generation, RawRow};
+use super::generation::{Generation, RawRow, Value};
+use super::prepared::Record;
 use super::rows::Rows;
 use super::tables::{
     Row, Table, audit_log_key, history_key, holder_key, id_key, id_of, personal_id_key, policy_key,
@@ -59,7 +60,7 @@ impl<'a> Tables<'a> {
     }
 
     /// A row's value in the newest layer that has its key; `Some(None)` if that layer deletes it.
-    pub fn staged(&self, table: Table, key: &[u8]) -> Option<Option<&[u8]>> {
+    fn staged(&self, table: Table, key: &[u8]) -> Option<Option<&[u8]>> {
         self.layers().find_map(|layer| layer.get(table, key))
     }
 
@@ -67,6 +68,14 @@ impl<'a> Tables<'a> {
         match self.staged(R::TABLE, key) {
             Some(value) => value.map(R::from_value).transpose(),
             None => self.generation.row(key),
+        }
+    }
+
+    /// The stored bytes of a person's current record.
+    pub fn record(&self, uid: u64) -> Result<Option<Record>, StorageError> {
+        match self.staged(Table::Person, &id_key(uid)) {
+            Some(value) => Ok(value.map(Arc::from)),
+            None => Ok(self.generation.value(Table::Person, &id_key(uid))?.map(Value::into_shared)),
         }
     }
 
@@ -102,7 +111,7 @@ impl<'a> Tables<'a> {
     ///
     /// # Errors
     /// Disk failures; `Corrupt` if there is no such record.
-    pub fn put_current(&mut self, uid: u64, key: &[u8]) -> Result<Option<Arc<[u8]>>, StorageError> {
+    pub fn put_current(&mut self, uid: u64, key: &[u8]) -> Result<Option<Record>, StorageError> {
         if self.rows.put_own_current(uid, key) {
             return Ok(None);
         }
@@ -113,7 +122,7 @@ impl<'a> Tables<'a> {
             return Ok(None);
         }
         let missing = || StorageError::corrupt(Table::Person.row(), "it is missing");
-        let record = self.generation.value(Table::Person, &id_key(uid))?.ok_or_else(missing)?.into_shared();
+        let record = self.record(uid)?.ok_or_else(missing)?;
         self.rows.put_current(key, &record);
         Ok(Some(record))
     }

@@ -114,6 +114,7 @@ impl StateStore {
             return Ok(None);
         }
         reached(Failpoint::ApplyWritten);
+        live.generation.prepared.release(&entries[..outcomes.len()]);
         if compacted > 0 {
             self.0.observer.compacted(compacted);
         }

@@ -11,8 +11,8 @@
 //! the entries up to 40, it acknowledges those entries without waiting for the comparison.
 //!
 //! Each entry also carries checksums of the records that it overwrites. Before it acknowledges the entry, a voter checks them
-//! against its own copies of those records (see `storage::state::replaced`). Every node starts reading those records as soon
-//! as the entry arrives.
+//! against its own copies of those records (see `storage::state::replaced`). The entry is decoded and the records are read only
+//! once, for this check and for applying the entry (see `storage::state::prepared`).
 
 use std::collections::VecDeque;
 use std::future::ready;
@@ -22,7 +22,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
 use dancu_proto::peer::StateMark;
-use dancu_proto::store::ReplacedRecord;
 use dancu_runtime::background::Caller;
 use dancu_runtime::{machine, reads};
 use futures::stream::{BoxStream, Fuse, FusedStream};
@@ -37,12 +36,10 @@ use tonic::Status;
 use crate::raft::agreement::StateCheck;
 use crate::raft::leader;
 use crate::raft::replica::Replica;
+use crate::raft::state_machine::MAX_INLINE_BYTES;
 use crate::raft::types::{LogId, Payload, Proposal, RaftSnapshot, TypeConfig, Vote};
-use dancu_store::storage::state::replaced_by;
+use dancu_store::storage::log::LogEntry;
 use dancu_store::testing::defect::{self, Defect};
-
-/// Up to this many records are looked up on the current thread, for the reason given at `state_machine::MAX_INLINE_BYTES`.
-const MAX_INLINE_RECORDS: usize = 8;
 
 /// The requests of one append stream to which Raft has not responded yet, in order.
 #[derive(Default)]
@@ -114,7 +111,7 @@ impl PendingAppends {
             // Checked after the lookups: a committed entry may have been applied meanwhile.
             let is_open =
                 || replica.log.committed().map(|id| id.index).max(replica.applied()) < Some(entry.id.index);
-            if is_current && !has_records(replica, replaced_by(&entry)).await? && is_open() {
+            if is_current && !has_replaced(replica, &entry).await? && is_open() {
                 replica.agreement.log_rejected_entry(entry.id.index);
                 return Err(Status::failed_precondition(
                     "an entry replaces a record that differs at this node",
@@ -126,7 +123,7 @@ impl PendingAppends {
     }
 }
 
-/// Starts reading the records that the entries of a request replace.
+/// Prepares the entries of a request.
 pub(super) fn prefetch(replica: &Replica, request: &AppendEntriesRequest<TypeConfig>) {
     for entry in &request.entries {
         if let Payload::Normal(Proposal::Changes(changes)) = &entry.payload {
@@ -135,14 +132,14 @@ pub(super) fn prefetch(replica: &Replica, request: &AppendEntriesRequest<TypeCon
     }
 }
 
-async fn has_records(replica: &Replica, records: Vec<ReplacedRecord>) -> Result<bool, Status> {
-    let is_small = records.len() <= MAX_INLINE_RECORDS;
-    let at_once = if is_small { reads::cached(|| replica.state.has_records(&records)) } else { None };
+async fn has_replaced(replica: &Replica, entry: &LogEntry) -> Result<bool, Status> {
+    let is_small = entry.bytes.len() <= MAX_INLINE_BYTES;
+    let at_once = if is_small { reads::cached(|| replica.state.has_replaced(entry)) } else { None };
     let found = match at_once {
         Some(found) => found,
         None => {
-            let state = replica.state.clone();
-            machine::blocking(move || state.has_records(&records)).await.map_err(super::fatal)?
+            let (state, entry) = (replica.state.clone(), entry.clone());
+            machine::blocking(move || state.has_replaced(&entry)).await.map_err(super::fatal)?
         }
     };
     found.inspect_err(|error| replica.fault.declare(error.to_string())).map_err(super::fatal)

@@ -3,6 +3,7 @@
 mod apply;
 mod cold;
 mod compaction;
+mod costs;
 mod damage;
 mod decider;
 mod encrypted;

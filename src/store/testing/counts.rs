@@ -1,0 +1,31 @@
+//! Counts what the current thread does with rows, so that tests can bound the cost of a write.
+
+use std::cell::Cell;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Counts {
+    /// Lookups of a row, in the row cache or in RocksDB.
+    pub lookups: usize,
+    pub decoded_rows: usize,
+    pub encoded_rows: usize,
+    /// Row-carrying entries that were decoded.
+    pub parsed_entries: usize,
+}
+
+thread_local! {
+    static COUNTS: Cell<Counts> = Cell::default();
+}
+
+/// Adds one to a count.
+pub(crate) fn add(count: fn(&mut Counts) -> &mut usize) {
+    let mut counts = COUNTS.get();
+    *count(&mut counts) += 1;
+    COUNTS.set(counts);
+}
+
+/// The counts of `work`.
+pub(crate) fn of(work: impl FnOnce()) -> Counts {
+    COUNTS.take();
+    work();
+    COUNTS.take()
+}
