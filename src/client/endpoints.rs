@@ -19,7 +19,7 @@ use tonic::metadata::MetadataMap;
 use tonic::transport::{Channel, Endpoint};
 
 use super::retry::Kind;
-use super::{Certificates, ClientError};
+use super::{Certificates, ClientError, WriteStream};
 
 /// Timeout for opening a TCP connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -38,6 +38,8 @@ pub(super) struct Target {
     pub address: String,
     /// The channel for registry calls.
     pub channel: Channel,
+    /// The write stream on that channel.
+    pub writes: WriteStream,
     /// The channel for cluster administration calls.
     pub operators: Channel,
     /// The channel for audit trail calls.
@@ -95,7 +97,8 @@ impl Endpoints {
             return Ok(false);
         }
         let index = targets.len();
-        targets.push(Target { address: address.to_owned(), channel, operators, auditors, index });
+        let writes = WriteStream::new(channel.clone());
+        targets.push(Target { address: address.to_owned(), channel, writes, operators, auditors, index });
         Ok(true)
     }
 

@@ -134,6 +134,7 @@ mod uin;
 mod units;
 mod verification;
 mod verify_stream;
+mod write_stream;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -146,6 +147,8 @@ pub use feed::FeedSession;
 pub use import::ImportSession;
 pub use receipt::receipt_text;
 pub use verify_stream::VerifySession;
+#[doc(hidden)]
+pub use write_stream::WriteStream;
 
 use dancu_proto::registry::{LegalBasis, RequestContext};
 use dancu_runtime::tls::{Officer, Principal, Tls, TlsError};

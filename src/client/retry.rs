@@ -8,7 +8,6 @@ use dancu_proto::registry::ErrorReason;
 use rand::RngExt;
 use tokio::time::Instant;
 use tonic::metadata::MetadataMap;
-use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
 use super::connect_failure::{ConnectFailure, ConnectFailures, cause};
@@ -187,10 +186,11 @@ impl Attempts {
         longest.mul_f64(jitter()).max(asked_to_wait)
     }
 
-    /// The error of a rejected call. A node checks the quota before it looks up the request id, so after a quota error an earlier
-    /// attempt may still have been applied.
+    /// The error of a rejected call. A node checks the quota before it looks up the request id, and a node of an earlier release
+    /// may not know the method. After these errors, an earlier attempt may still have been applied.
     fn rejected(&self, error: ClientError) -> ClientError {
-        let is_open = self.kind == Kind::Write && self.maybe_done && error.reason() == ErrorReason::Quota;
+        let is_unchecked = error.reason() == ErrorReason::Quota || error.code() == Code::Unimplemented;
+        let is_open = self.kind == Kind::Write && self.maybe_done && is_unchecked;
         if is_open { error.after_unknown_attempt() } else { error }
     }
 }
@@ -203,13 +203,13 @@ fn jitter() -> f64 {
 
 impl Client {
     /// Executes a call: sends the same request until it gets a response or a final error, or the deadline passes. Each endpoint
-    /// has one channel per certificate; `channel` selects which one to use.
-    pub(super) async fn call<Req, Res, Sent>(
+    /// has one channel per certificate, and a write stream; `channel` selects which one to use.
+    pub(super) async fn call<Via: Clone, Req, Res, Sent>(
         &self,
-        channel: impl Fn(&Target) -> &Channel,
+        channel: impl Fn(&Target) -> &Via,
         kind: Kind,
         request: Req,
-        send: impl Fn(Channel, Request<Req>) -> Sent,
+        send: impl Fn(Via, Request<Req>) -> Sent,
     ) -> Result<Res, ClientError>
     where
         Req: Clone,

@@ -13,6 +13,7 @@ pub mod load_shed;
 pub mod machine;
 pub mod memory;
 pub mod metrics;
+pub mod multiplex;
 pub mod reads;
 pub mod telemetry;
 pub mod tls;

@@ -191,7 +191,7 @@ async fn run(arguments: &Arguments, faults: Vec<Fault>) -> std::io::Result<Verdi
     let mut lab = Lab::build(!arguments.near, net, arguments.disks, &mut random).await?;
     let names: Vec<String> = lab.cluster.fleet.nodes.iter().map(|node| node.name().to_owned()).collect();
     let addresses = lab.cluster.fleet.client_addresses();
-    let workload = Workload::start(&addresses, &dancu_harness::shown(), GROUPS, seed);
+    let workload = Workload::start(&addresses, &dancu_harness::shown(), GROUPS, seed).with_streams();
     let begun = workload.begun();
     let end = begun + arguments.length();
     let calm = arguments.hours.map(|_| arguments.length() / 2);

@@ -163,7 +163,8 @@ async fn cluster_backup_restores_a_history_that_is_linearizable_up_to_the_report
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (place(folder.path()), folder.path().join("backup.key"));
     let mut cluster = backed_up(3, &to, text(&key)).await;
-    let workload = Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed);
+    let workload =
+        Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed).with_streams();
     let tally = workload.tally();
     // Which calls in a history survive is known only after the restore.
     workload.keep_whole();

@@ -58,7 +58,8 @@ pub fn judge_all(told: &WorkloadResult, tally: &Tally, seed: u64) {
 async fn cluster_judged_histories_are_linearizable_while_leaders_fail() {
     let seed = seed();
     let mut cluster = Cluster::start(3, 1).await;
-    let workload = Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed);
+    let workload =
+        Workload::start(&cluster.fleet.client_addresses(), &dancu_harness::shown(), 1, seed).with_streams();
     let tally = workload.tally();
     let answered = || tally.reads.load(Relaxed) + tally.writes.load(Relaxed);
     let reached = async |wanted| {

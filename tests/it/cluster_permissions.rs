@@ -23,10 +23,10 @@ use dancu::proto::registry::{
     ReadCredentialsRequest, ReadEidRequest, ReadHouseholdRequest, ReadOptions, ReadPersonAttributesRequest,
     ReadPersonHistoryRequest, ReadPersonRequest, RequestContext, ResolveIdentifierRequest,
     SetEidLevelRequest, SetPersonStatus, SetPersonStatusRequest, SetProtection, SetProtectionRequest,
-    Subject, SuspendAgencyRequest, UnlockEidRequest, UpdateCredentialRequest, UpdatePerson,
+    StreamedWrite, Subject, SuspendAgencyRequest, UnlockEidRequest, UpdateCredentialRequest, UpdatePerson,
     UpdatePersonRequest, Verdict, VerifyCredentialRequest, VerifyHouseholdRequest,
     VerifyIdentifierLinkRequest, VerifyPermission, VerifyRequest, VerifyStreamRequest,
-    WithdrawConsentRequest, Write,
+    WithdrawConsentRequest, Write, WriteStreamRequest,
 };
 use dancu::storage::sealing::{Keyring, Masters};
 use dancu::tls::authority::Authority;
@@ -122,6 +122,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
         ("PopulationRegistry/CreatePerson", CreatePersonRequest { context: context(), create: Some(create()) }.encode_to_vec().into()),
         ("PopulationRegistry/UpdatePerson", UpdatePersonRequest { context: context(), update: Some(UpdatePerson { key: key(), person: Some(citizen(1)), expected_record_revision: 0 }) }.encode_to_vec().into()),
         ("PopulationRegistry/PatchPerson", PatchPersonRequest { context: context(), patch: Some(patch()) }.encode_to_vec().into()),
+        ("PopulationRegistry/WriteStream", WriteStreamRequest { writes: vec![StreamedWrite { context: context(), write: batch().writes.pop(), ..Default::default() }] }.encode_to_vec().into()),
         ("PopulationRegistry/CommitBatch", batch().encode_to_vec().into()),
         ("PopulationRegistry/CheckWrite", CheckWriteRequest { context: context(), write: batch().writes.pop() }.encode_to_vec().into()),
         ("PopulationRegistry/CommitEvent", CommitEventRequest { context: context(), event: Some(death()) }.encode_to_vec().into()),

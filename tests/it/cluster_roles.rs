@@ -5,7 +5,7 @@ use bytes::Bytes;
 use dancu::client::Certificates;
 use dancu::proto::DESCRIPTORS;
 use dancu::proto::registry::verify_stream_response::Result as Part;
-use dancu::proto::registry::{ErrorReason, RequestContext, VerifyStreamResponse};
+use dancu::proto::registry::{ErrorReason, RequestContext, VerifyStreamResponse, WriteStreamResponse};
 use dancu::tls::authority::Authority;
 use dancu::tls::{Principal, Right, TrustDomain};
 use dancu_harness::{AGENCY, Cluster, raw};
@@ -46,7 +46,7 @@ pub fn methods() -> Vec<Method> {
                 let input = message(method.input_type()).unwrap();
                 let direct = field(input, "context").map(|(number, _)| vec![number]);
                 let nested = || {
-                    let (outer, inner) = field(input, "request")?;
+                    let (outer, inner) = field(input, "request").or_else(|| field(input, "writes"))?;
                     Some(vec![outer, field(message(&inner)?, "context")?.0])
                 };
                 methods.push(Method {
@@ -79,6 +79,11 @@ pub async fn reason(channel: &Channel, method: &Method, message: Bytes) -> Strin
                 }
                 _ => String::new(),
             }
+        }
+        Ok(Some(part)) if method.name == "PopulationRegistry/WriteStream" => {
+            let details = WriteStreamResponse::decode(part).unwrap().results.remove(0).status_details;
+            let status = Status::with_details(tonic::Code::Unknown, "", details);
+            status.get_details_error_info().map(|info| info.reason).unwrap_or_default()
         }
         Ok(_) => String::new(),
     }

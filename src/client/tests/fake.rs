@@ -95,6 +95,37 @@ impl PopulationRegistry for Fake {
         self.act(request.into_inner().context).await
     }
 
+    type WriteStreamStream = BoxStream<'static, Result<WriteStreamResponse, Status>>;
+
+    /// Each message takes one step of the script.
+    async fn write_stream(
+        &self,
+        request: Request<Streaming<WriteStreamRequest>>,
+    ) -> Result<Response<Self::WriteStreamStream>, Status> {
+        if self.script.lock().front().is_some_and(|act| matches!(act, Act::Fail(_)))
+            && let Some(Act::Fail(status)) = self.next_act()
+        {
+            return Err(status);
+        }
+        let fake = self.clone();
+        let answers = request.into_inner().map(move |message| {
+            let (writes, mut answer) = (message?.writes, WriteStreamResponse::default());
+            fake.seen.lock().extend(writes.iter().flat_map(|it| &it.context).map(|it| it.request_id.clone()));
+            match fake.next_act() {
+                Some(Act::BreakAfter(_)) => return Err(Status::invalid_argument("broken by the script")),
+                Some(Act::Forward(leader)) => answer.leader_address = leader,
+                _ => {}
+            }
+            let result = Some(streamed_write_result::Result::Response(WriteResponse::default()));
+            let applied = StreamedWriteResult { result, ..StreamedWriteResult::default() };
+            answer.results.extend(
+                writes.iter().map(|it| StreamedWriteResult { sequence: it.sequence, ..applied.clone() }),
+            );
+            Ok(answer)
+        });
+        Ok(Response::new(answers.boxed()))
+    }
+
     type ImportStream = BoxStream<'static, Result<ImportResponse, Status>>;
 
     async fn import(

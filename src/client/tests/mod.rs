@@ -7,6 +7,7 @@
 mod fake;
 mod messages;
 mod old_nodes;
+mod write_stream;
 
 use std::time::Duration;
 

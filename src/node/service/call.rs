@@ -111,12 +111,33 @@ impl Shared {
         connection: Arc<ConnectionContext>,
         method: &'static str,
     ) -> Result<Call, Status> {
+        let timeout = Duration::from_millis(self.limits.default_deadline_ms);
+        let info = self.admit_message(connection, method, timeout).await?;
+        // The deadline starts after the wait.
+        Ok(self.call(info, Instant::now() + timeout))
+    }
+
+    /// Like [`Shared::admit_part`], for a message with its own deadline, which includes the wait.
+    pub(super) async fn admit_part_until(
+        self: &Arc<Self>,
+        connection: Arc<ConnectionContext>,
+        method: &'static str,
+        deadline: Instant,
+    ) -> Result<Call, Status> {
+        let max_wait = deadline.saturating_duration_since(Instant::now());
+        Ok(self.call(self.admit_message(connection, method, max_wait).await?, deadline))
+    }
+
+    async fn admit_message(
+        &self,
+        connection: Arc<ConnectionContext>,
+        method: &'static str,
+        max_wait: Duration,
+    ) -> Result<RequestInfo, Status> {
         trace::set_ids(&connection.stream_ids);
         super::gateway::check(&self.node, &connection)?;
-        let timeout = Duration::from_millis(self.limits.default_deadline_ms);
-        let ticket = Some(Arc::new(self.admission.admit_part(&connection.caller, timeout).await?));
-        // The deadline starts after the wait.
-        Ok(self.call(RequestInfo { connection, method, correlated: true, ticket }, Instant::now() + timeout))
+        let ticket = Some(Arc::new(self.admission.admit_part(&connection.caller, max_wait).await?));
+        Ok(RequestInfo { connection, method, correlated: true, ticket })
     }
 }
 

@@ -45,6 +45,7 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
             "UpdatePerson",
             "PatchPerson",
             "CommitBatch",
+            "WriteStream",
             "CheckWrite",
             "CommitEvent",
             "Import",

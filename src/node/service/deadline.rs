@@ -36,6 +36,15 @@ pub fn of(metadata: &MetadataMap, limits: &LimitsConfig) -> Result<Instant, Stat
     Ok(Instant::now() + work_time(named, Duration::from_millis(limits.max_deadline_ms)))
 }
 
+/// The deadline of a message that arrives now and states its own timeout; 0 means the default.
+pub fn after_ms(timeout_ms: u32, limits: &LimitsConfig) -> Instant {
+    Instant::now()
+        + match timeout_ms {
+            0 => Duration::from_millis(limits.default_deadline_ms),
+            ms => work_time(Duration::from_millis(ms.into()), Duration::from_millis(limits.max_deadline_ms)),
+        }
+}
+
 /// Returns how long the server may work on a request whose caller set the timeout `named`.
 fn work_time(named: Duration, longest: Duration) -> Duration {
     let margin = (named / MARGIN_DIVISOR).min(LONGEST_MARGIN);

@@ -45,6 +45,8 @@ pub(super) const OTHER: &str = "other";
 pub(super) const IMPORT: &str = "PopulationRegistry/Import";
 /// Metrics count each request in this stream.
 pub(super) const VERIFY_STREAM: &str = "Verification/VerifyStream";
+/// Metrics count each write in this stream.
+pub(super) const WRITE_STREAM: &str = "PopulationRegistry/WriteStream";
 /// Metrics count each message of this stream.
 pub(super) const FOLLOW: &str = "ChangeFeed/Follow";
 /// Methods that read many people. Statistics do so in the background, and the others in `Call::run_batch`.
@@ -361,7 +363,7 @@ impl Dispatcher {
         let (span, correlated) = (span_of(known, &ids), ids.correlation_id().is_some());
         let trace = Trace::start(self.metrics.clone(), method, ids.clone());
         let kind = known.map_or(CallKind::Other, |known| known.kind);
-        let timer = (!matches!(method, IMPORT | VERIFY_STREAM | FOLLOW)).then(|| CallTimer {
+        let timer = (!matches!(method, IMPORT | WRITE_STREAM | VERIFY_STREAM | FOLLOW)).then(|| CallTimer {
             trace: &trace,
             method,
             kind,
@@ -479,7 +481,7 @@ impl CallTimer<'_> {
         work: impl Future<Output = Result<T, Status>>,
     ) -> Result<T, Status> {
         let kind = match method {
-            IMPORT => CallKind::Write,
+            IMPORT | WRITE_STREAM => CallKind::Write,
             VERIFY_STREAM => CallKind::Verification,
             // Feeds send a message every second, also without changes.
             _ => CallKind::Other,
@@ -548,7 +550,7 @@ mod tests {
     fn every_method_of_the_api_has_a_name() {
         assert_eq!(METHODS["/dancu.registry.v1.Verification/Verify"].name, "Verification/Verify");
         assert_eq!(METHODS["/dancu.cluster.v1.ClusterAdmin/Init"].name, "ClusterAdmin/Init");
-        for named in [IMPORT, VERIFY_STREAM, FOLLOW].iter().chain(&BATCHES) {
+        for named in [IMPORT, WRITE_STREAM, VERIFY_STREAM, FOLLOW].iter().chain(&BATCHES) {
             assert!(METHODS.values().any(|method| method.name == *named), "{named}");
         }
     }

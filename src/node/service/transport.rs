@@ -26,7 +26,8 @@ use super::dispatch::{ConnectionContext, Dispatcher};
 use super::request_body::RequestBody;
 
 /// Methods with client streams.
-const CLIENT_STREAMING_METHODS: [&str; 3] = ["/Import", "/VerifyStream", "/ServerReflectionInfo"];
+const CLIENT_STREAMING_METHODS: [&str; 4] =
+    ["/Import", "/WriteStream", "/VerifyStream", "/ServerReflectionInfo"];
 
 /// Maximum number of streams on one connection.
 const MAX_STREAMS: u32 = 1024;

@@ -223,7 +223,8 @@ async fn clients(
     operator::form(&cluster).await?;
     phase.set(Phase::Gray);
     let workload =
-        Workload::start(&cluster.client_addresses(), &dancu_client::Certificates::default(), 1, seed);
+        Workload::start(&cluster.client_addresses(), &dancu_client::Certificates::default(), 1, seed)
+            .with_streams();
     gray.check(&cluster).await?;
     phase.set(Phase::InjectingFaults);
     let working = async {

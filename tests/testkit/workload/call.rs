@@ -8,8 +8,9 @@ use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     Attribute, Claim, Consistency, CreatePerson, ErrorReason, PatchPerson, Person, PersonKey, ReadOptions,
-    Subject, Verdict, WriteResponse,
+    RequestContext, Subject, Verdict, Write, WriteResponse, write,
 };
+use rand::RngExt as _;
 use tokio::time::Instant;
 
 use super::super::check::history::{Answer, Call};
@@ -55,7 +56,7 @@ impl WorkloadClient {
             return false;
         };
         let (start, call) = (self.shared.now(), Call::Again { value, revision });
-        let answer = self.shared.nodes[node].patch(context, patch).await;
+        let answer = self.send(node, context, patch).await;
         match self.write_answer(answer) {
             None | Some(Answer::Unknown) => false,
             Some(answer) => {
@@ -73,15 +74,29 @@ impl WorkloadClient {
             update_mask: Some(prost_types::FieldMask { paths: vec!["other_names".to_owned()] }),
             expected_record_revision: expected,
         };
-        let client = self.shared.nodes[node].clone();
-        let context = client.context();
-        let answer = client.patch(context.clone(), patch.clone()).await;
+        let context = self.shared.nodes[node].context();
+        let answer = self.send(node, context.clone(), patch.clone()).await;
         let answer = self.write_answer(answer);
         if let Some(Answer::Wrote { revision }) = answer {
             let (record, since) = (record.clone(), Instant::now());
             self.done = Some(AckedWrite { record, context, patch, value, revision, since });
         }
         answer
+    }
+
+    /// Sends half of the patches over the node's write stream, so that a retry may also take the other way.
+    async fn send(
+        &mut self,
+        node: usize,
+        context: RequestContext,
+        patch: PatchPerson,
+    ) -> Result<WriteResponse, ClientError> {
+        let client = &self.shared.nodes[node];
+        if self.random.random() && self.shared.streams.load(Ordering::Relaxed) {
+            client.stream_write(context, Write { write: Some(write::Write::Patch(patch.into())) }).await
+        } else {
+            client.patch(context, patch).await
+        }
     }
 
     async fn read(&mut self, node: usize, record: &Record, call: Call) -> Option<Answer> {

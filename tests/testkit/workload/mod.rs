@@ -83,6 +83,8 @@ struct Shared {
     restored: AtomicBool,
     /// Whether to keep histories untruncated until the end of the run.
     whole: AtomicBool,
+    /// Whether all nodes have the write stream.
+    streams: AtomicBool,
 }
 
 /// The recorded results of a run.
@@ -134,6 +136,7 @@ impl Workload {
             over: AtomicBool::new(false),
             restored: AtomicBool::new(false),
             whole: AtomicBool::new(false),
+            streams: AtomicBool::new(false),
         });
         let mut clients = JoinSet::new();
         clients.spawn(records::close(shared.clone(), records));
@@ -154,6 +157,13 @@ impl Workload {
     /// The counters so far.
     pub fn tally(&self) -> Arc<Tally> {
         self.shared.tally.clone()
+    }
+
+    /// From now on, also writes through the write stream, which release 0.4.0 does not have.
+    #[must_use]
+    pub fn with_streams(self) -> Self {
+        self.shared.streams.store(true, Ordering::Relaxed);
+        self
     }
 
     /// From now on, no history is checked or truncated before the end.

@@ -1,19 +1,21 @@
-//! Benchmark operations that use unary calls. Those that use a long-lived stream are in `stream`.
+//! Benchmark operations in which a client waits for each response. Those that pipeline requests are in `stream`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use dancu_client::WriteStream;
 use dancu_proto::error::reason_name;
 use dancu_proto::registry::population_registry_client::PopulationRegistryClient;
 use dancu_proto::registry::verification_client::VerificationClient;
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::{
     Atomicity, BatchVerifyRequest, CommitBatchRequest, PatchPersonRequest, ReadOptions, ReadPersonRequest,
-    Rejection, RequestContext, Subject, VerifyRequest, VerifyResponse, Write, write_outcome,
+    Rejection, RequestContext, StreamedWrite, Subject, VerifyRequest, VerifyResponse, Write, write_outcome,
 };
 use rand::{RngExt as _, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use tokio::time::timeout;
 use tonic::transport::Channel;
 use tonic::{Request, Status};
 use tonic_types::StatusExt;
@@ -35,6 +37,8 @@ pub enum Operation {
     Read,
     /// PatchPerson: one move of one person
     Write,
+    /// WriteStream: the moves of write; the clients of a connection share a stream
+    StreamWrite,
     /// CommitBatch: --batch moves per call
     BatchWrite,
     /// Verify, and PatchPerson in --write-share of the calls
@@ -100,10 +104,10 @@ impl BenchClient {
     }
 
     /// Sends operations until the time is up.
-    pub async fn ask(mut self, operation: Operation, seat: Seat) {
+    pub async fn ask(mut self, operation: Operation, stream: &WriteStream, seat: Seat) {
         while let Some(turn) = seat.next().await {
             let writes = match operation {
-                Operation::Write | Operation::BatchWrite => true,
+                Operation::Write | Operation::StreamWrite | Operation::BatchWrite => true,
                 Operation::Mixed => self.random.random_bool(self.job.write_share),
                 _ => false,
             };
@@ -111,6 +115,7 @@ impl BenchClient {
                 Operation::Read => self.read().await,
                 Operation::BatchVerify => self.batch_verify().await,
                 Operation::BatchWrite => self.batch_write().await,
+                Operation::StreamWrite => self.stream_write(stream).await,
                 _ if writes => self.write().await,
                 _ => self.verify().await,
             };
@@ -177,6 +182,17 @@ impl BenchClient {
             self.registry.patch_person(self.job.with_deadline(request)).await.map_err(|e| reason(&e))?;
         let changed = answer.into_inner().written.is_some_and(|written| written.changed);
         complete(usize::from(changed), 1)
+    }
+
+    async fn stream_write(&mut self, stream: &WriteStream) -> Result<u64, String> {
+        let place = self.pick();
+        let (context, detail) = self.write_context();
+        let write = Some(Write { write: Some(Op::Patch(self.job.people.patch(place, detail).into())) });
+        let request =
+            self.job.with_deadline(StreamedWrite { context: Some(context), write, ..Default::default() });
+        let answer = timeout(self.job.deadline, stream.send(request)).await;
+        let answer = answer.unwrap_or_else(|_| Err(Status::deadline_exceeded(""))).map_err(|e| reason(&e))?;
+        complete(usize::from(answer.into_inner().written.is_some_and(|written| written.changed)), 1)
     }
 
     async fn batch_write(&mut self) -> Result<u64, String> {

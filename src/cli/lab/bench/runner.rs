@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use dancu_client::request_id;
+use dancu_client::{WriteStream, request_id};
 use dancu_domain::population::PEOPLE;
 use dancu_proto::cluster::NodeStatus;
 use dancu_runtime::metrics::cpu_seconds;
@@ -41,7 +41,7 @@ pub struct Runner<'a> {
 struct RunContext {
     operation: Operation,
     job: Arc<Job>,
-    channels: Vec<Channel>,
+    channels: Vec<(Channel, WriteStream)>,
     chunks: Option<Chunks>,
 }
 
@@ -87,10 +87,14 @@ impl<'a> Runner<'a> {
         let mut run = request_id();
         run.truncate(RUN_CHARS);
         let certificates = &self.site.client.options().certificates;
+        let channels = channels(&asked, certificates, self.how.connections as usize).await?;
         let context = Arc::new(RunContext {
             operation,
             job: Arc::new(Job { run, ..self.job.clone() }),
-            channels: channels(&asked, certificates, self.how.connections as usize).await?,
+            channels: channels
+                .into_iter()
+                .map(|channel| (channel.clone(), WriteStream::new(channel)))
+                .collect(),
             chunks: self.chunks(operation).await?,
         });
         let plan = self.plan(operation, clients);
@@ -174,11 +178,12 @@ impl<'a> Runner<'a> {
 impl RunContext {
     /// Runs the client with this index.
     async fn work(self: Arc<Self>, number: usize, seat: Seat) {
-        let (job, channel) = (self.job.clone(), self.channels[number % self.channels.len()].clone());
+        let (job, (channel, writes)) =
+            (self.job.clone(), self.channels[number % self.channels.len()].clone());
         match (self.operation, &self.chunks) {
             (Operation::StreamVerify, _) => stream::verify(job, number, channel, seat).await,
             (Operation::Import, Some(chunks)) => stream::import(job, chunks.clone(), channel, seat).await,
-            (operation, _) => BenchClient::new(job, number, channel).ask(operation, seat).await,
+            (operation, _) => BenchClient::new(job, number, channel).ask(operation, &writes, seat).await,
         }
     }
 }

@@ -3,38 +3,32 @@
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use dancu_proto::cluster::{Member, NodeStatus};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse,
-    ConfirmRequest, ConfirmResponse, DrainRequest, FenceRequest, FenceResponse, ForwardRequest,
-    HoldLevelRequest, IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest,
-    ReadAuditExcerptRequest, ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
+    ConfirmRequest, ConfirmResponse, DrainRequest, FenceRequest, FenceResponse, HoldLevelRequest,
+    IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest, ReadAuditExcerptRequest,
+    ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
 };
 use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Reply};
-use dancu_runtime::trace;
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::time::Instant;
-use tonic::{Code, Request, Response, Status};
+use tonic::{Request, Response, Status};
 
 use crate::raft::clocks::Clocks;
 use crate::raft::error::ProposeError;
 use crate::raft::levels::Offers;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, Me, To};
 use crate::raft::peer::chunk_size::ChunkSize;
+use crate::raft::peer::forward::Forwarder;
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::round_trip::RoundTrips;
 use crate::raft::stall::LastResponse;
-
-/// The metadata key under which a node that is not the leader returns the leader's id, if it knows it.
-pub const LEADER_HINT: &str = "dancu-leader";
-
-/// The metadata key that marks a rejection by the leader itself, before it appended anything. A status without this key may come
-/// from the transport, in which case the outcome of the write is unknown.
-const REFUSED: &str = "dancu-refused";
 
 /// Timeout for a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
@@ -62,6 +56,7 @@ pub struct PeerCalls {
 /// The connections to a peer, and idle streams kept for the next request.
 struct Peer {
     client: Client,
+    forwarder: Option<Arc<Forwarder>>,
     read_index: Vec<PersistentStream<ReadIndexRequest, ReadIndexResponse>>,
     /// Only for heartbeats, votes and `confirm`, which are small messages that must not be queued behind others.
     urgent: Client,
@@ -126,6 +121,7 @@ impl PeerCalls {
                 let connect = |within| channel::client(&self.me, to, within).map_err(|e| bad_address(&e));
                 free.insert(Peer {
                     client: connect(KEEP_ALIVE)?,
+                    forwarder: None,
                     read_index: Vec::new(),
                     urgent: connect(KEEP_ALIVE)?,
                     confirm: Vec::new(),
@@ -214,7 +210,7 @@ impl PeerCalls {
         })?
     }
 
-    /// Forwards a command to the leader, within `timeout`. Commands are not batched, because batching did not make them faster.
+    /// Forwards a command to the leader, within `timeout`.
     ///
     /// # Errors
     /// Only a rejection by the leader itself guarantees that nothing was appended.
@@ -224,15 +220,11 @@ impl PeerCalls {
         command: Bytes,
         timeout: Duration,
     ) -> Result<Reply, ProposeError> {
-        let mut request = timed(ForwardRequest { command: Some(command) }, timeout);
-        trace::ids().write_to(request.metadata_mut().as_mut());
-        let mut client =
-            self.to(leader).map_err(|status| ProposeError::Unknown(status.message().to_owned()))?;
-        let response = client.forward(request).await.map_err(|status| refused(&status))?;
-        response
-            .into_inner()
-            .reply
-            .ok_or_else(|| ProposeError::Unknown("a response without a reply".to_owned()))
+        let forwarder = self.with(leader, |peer| Forwarder::current(&mut peer.forwarder, &peer.client));
+        forwarder
+            .map_err(|status| ProposeError::Unknown(status.message().to_owned()))?
+            .forward(command, timeout)
+            .await
     }
 
     /// Forwards an operator's request to the leader, within `timeout`.
@@ -385,71 +377,4 @@ pub async fn fence(me: &Me, to: To<'_>, request: FenceRequest) -> Result<FenceRe
     let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
     let request = timed(request, STRANGER_TIMEOUT);
     Ok(client.fence(request).await?.into_inner())
-}
-
-/// Converts a status from the leader's `Forward`, or from the transport on this side.
-fn refused(status: &Status) -> ProposeError {
-    let hint = || status.metadata().get(LEADER_HINT).and_then(|id| id.to_str().ok()?.parse().ok());
-    let stated = status.metadata().contains_key(REFUSED);
-    match status.code() {
-        Code::FailedPrecondition if stated => ProposeError::NotLeader(hint()),
-        Code::ResourceExhausted if stated => ProposeError::Overloaded,
-        Code::Unimplemented if stated => ProposeError::TooNew,
-        Code::Unavailable if stated => ProposeError::InDoubt(status.message().to_owned()),
-        _ => ProposeError::Unknown(format!("the leader did not answer: {}", status.message())),
-    }
-}
-
-/// The status that `Forward` returns for an error. The client converts it back.
-pub fn refusal(error: &ProposeError) -> Status {
-    let stated = |mut status: Status| {
-        status.metadata_mut().insert(REFUSED, 1.into());
-        status
-    };
-    match error {
-        ProposeError::NotLeader(leader) => {
-            let mut status = stated(Status::failed_precondition("this node does not lead"));
-            if let Some(id) = leader {
-                status.metadata_mut().insert(LEADER_HINT, (*id).into());
-            }
-            status
-        }
-        ProposeError::Overloaded => {
-            stated(Status::resource_exhausted("the leader's queue is full: nothing was applied"))
-        }
-        ProposeError::TooNew => {
-            stated(Status::unimplemented("the command has fields that this version does not know"))
-        }
-        ProposeError::InDoubt(why) => stated(Status::unavailable(why.clone())),
-        ProposeError::Unknown(why) => Status::aborted(why.clone()),
-        ProposeError::Stopped(why) => Status::unavailable(why.clone()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn refusal_survives_the_round_trip() {
-        use ProposeError::{InDoubt, NotLeader, Overloaded, TooNew};
-        let cases = [NotLeader(Some(7)), NotLeader(None), Overloaded, TooNew, InDoubt("x".to_owned())];
-        for error in cases {
-            assert_eq!(refused(&refusal(&error)), error);
-        }
-    }
-
-    #[test]
-    fn other_failures_leave_the_outcome_unknown() {
-        let transport = [
-            Status::unavailable("x"),
-            Status::cancelled("x"),
-            Status::deadline_exceeded("x"),
-            Status::resource_exhausted("too many reset streams"),
-        ];
-        for status in transport {
-            assert!(matches!(refused(&status), ProposeError::Unknown(_)), "{:?}", status.code());
-        }
-        assert!(matches!(refused(&refusal(&ProposeError::Unknown("x".into()))), ProposeError::Unknown(_)));
-    }
 }

@@ -37,6 +37,7 @@ pub mod channel;
 pub(crate) mod chunk_size;
 pub mod client;
 mod commit_piggyback;
+mod forward;
 pub mod network;
 mod persistent_stream;
 pub mod progress;

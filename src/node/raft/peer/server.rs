@@ -26,12 +26,12 @@ use dancu_proto::peer::peer_server::{Peer, PeerServer};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse, AppendDone,
     AppendRequest, AppendResponse, ConfirmRequest, ConfirmResponse, DrainRequest, DrainResponse,
-    FenceRequest, FenceResponse, ForwardRequest, ForwardResponse, HoldLevelRequest, HoldLevelResponse,
-    IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, ListAuditLogsResponse, NodeStatusRequest,
-    NodeStatusResponse, OfferSnapshotRequest, OfferSnapshotResponse, ReadAuditExcerptRequest,
-    ReadAuditExcerptResponse, ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
-    SendSnapshotResponse, SnapshotChunk, TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
-    snapshot_chunk,
+    FenceRequest, FenceResponse, ForwardRequest, ForwardResponse, ForwardStreamRequest,
+    ForwardStreamResponse, HoldLevelRequest, HoldLevelResponse, IdentifyRequest, IdentifyResponse,
+    ListAuditLogsRequest, ListAuditLogsResponse, NodeStatusRequest, NodeStatusResponse, OfferSnapshotRequest,
+    OfferSnapshotResponse, ReadAuditExcerptRequest, ReadAuditExcerptResponse, ReadAuditRequest,
+    ReadAuditResponse, ReadIndexRequest, ReadIndexResponse, SendSnapshotResponse, SnapshotChunk,
+    TransferLeaderResponse, VoteRequest, VoteResponse, append_response, snapshot_chunk,
 };
 use dancu_proto::store::SnapshotManifest;
 use dancu_runtime::cork::Corked;
@@ -350,9 +350,20 @@ impl Peer for PeerService {
         Ok(Response::new(Box::pin(answers)))
     }
 
+    type ForwardStreamStream = ResponseStream<ForwardStreamResponse>;
+
+    async fn forward_stream(
+        &self,
+        request: Request<Streaming<ForwardStreamRequest>>,
+    ) -> Result<Response<Self::ForwardStreamStream>, Status> {
+        let (replica, from) = self.admit_member(&request)?.verified().await?;
+        let messages = request.into_inner().take_until(self.end.clone().cancelled_owned());
+        Ok(Response::new(forwarding::serve(replica, from, messages)))
+    }
+
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardResponse>, Status> {
         let (replica, _) = self.admit_member(&request)?.verified().await?;
-        forwarding::propose(&replica, request).await
+        forwarding::one(&replica, request).await
     }
 
     async fn admin(&self, request: Request<AdminRequest>) -> Result<Response<AdminResponse>, Status> {

@@ -20,6 +20,7 @@ mod verification;
 mod write_audit;
 mod write_log;
 mod write_log_failover;
+mod write_stream;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

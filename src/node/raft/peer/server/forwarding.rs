@@ -1,11 +1,19 @@
 //! Handles the writes that other nodes forward to the leader.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use dancu_proto::grpc_timeout;
-use dancu_proto::peer::{ForwardRequest, ForwardResponse};
-use dancu_proto::store::Command;
+use dancu_proto::peer::{
+    ForwardRequest, ForwardResponse, ForwardResult, ForwardStreamRequest, ForwardStreamResponse,
+    ForwardedCommand, TracingHeader,
+};
+use dancu_proto::store::{Command, Reply};
+use dancu_runtime::multiplex;
 use dancu_runtime::trace::{self, Ids, Trace};
+use futures::{Stream, StreamExt, TryStreamExt};
+use hyper::HeaderMap;
+use hyper::header::HeaderName;
 use prost::Message;
 use prost::bytes::Bytes;
 use tokio::time::Instant;
@@ -13,8 +21,9 @@ use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status};
 use tracing::Instrument;
 
+use super::{ResponseStream, still_admitted};
 use crate::raft::error::ProposeError;
-use crate::raft::peer::client::refusal;
+use crate::raft::peer::forward::{answer_of, refusal};
 use crate::raft::proposer::Submission;
 use crate::raft::replica::Replica;
 
@@ -24,16 +33,57 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(60);
 /// The name of a forwarded write in the log of slow calls.
 const METHOD: &str = "Peer/Forward";
 
-/// Proposes a forwarded command and returns the state machine's reply.
-pub(super) async fn propose(
+/// How much one node may have in flight. It is ample, because the write queue is what sheds load.
+const WINDOW_BYTES: usize = 32 << 20;
+
+/// Proposes the commands on a stream from the node `from`.
+pub(super) fn serve(
+    replica: Arc<Replica>,
+    from: u64,
+    messages: impl Stream<Item = Result<ForwardStreamRequest, Status>> + Send + 'static,
+) -> ResponseStream<ForwardStreamResponse> {
+    let receiver = replica.clone();
+    let commands =
+        messages.map(move |message| still_admitted(&receiver, from).and(message).map(|it| it.commands));
+    let start = move |ForwardedCommand { sequence, command, timeout_ms, headers }| {
+        let deadline = Instant::now() + Duration::from_millis(timeout_ms.into()).min(MAX_TIMEOUT);
+        let (replica, bytes) = (replica.clone(), Bytes::len(&command));
+        (bytes, async move {
+            let result = propose(&replica, command, deadline, ids(headers)).await;
+            ForwardResult { sequence, result: Some(answer_of(result)) }
+        })
+    };
+    multiplex::serve(commands, WINDOW_BYTES, start)
+        .map_ok(|results| ForwardStreamResponse { results })
+        .boxed()
+}
+
+/// Proposes the command of a unary call.
+pub(super) async fn one(
     replica: &Replica,
     request: Request<ForwardRequest>,
 ) -> Result<Response<ForwardResponse>, Status> {
-    let deadline = deadline(request.metadata());
-    let ids = Ids::from_headers(request.metadata().as_ref());
+    let (deadline, ids) = (deadline(request.metadata()), Ids::from_headers(request.metadata().as_ref()));
+    let command = request.into_inner().command;
+    let command = command.ok_or_else(|| Status::invalid_argument("the request has no command"))?;
+    let reply = propose(replica, command, deadline, ids).await.map_err(|error| refusal(&error))?;
+    Ok(Response::new(ForwardResponse { reply: Some(reply) }))
+}
+
+fn ids(headers: Vec<TracingHeader>) -> Ids {
+    let parsed = |it: TracingHeader| Some((it.name.parse::<HeaderName>().ok()?, it.value.parse().ok()?));
+    // A node sends only the few headers that it knows.
+    Ids::from_headers(&headers.into_iter().take(16).filter_map(parsed).collect::<HeaderMap>())
+}
+
+/// Proposes an encoded command and returns the state machine's reply.
+async fn propose(
+    replica: &Replica,
+    encoded: Bytes,
+    deadline: Instant,
+    ids: Ids,
+) -> Result<Reply, ProposeError> {
     let trace = Trace::start(replica.metrics.clone(), METHOD, ids.clone());
-    let encoded = request.into_inner().command;
-    let encoded = encoded.ok_or_else(|| Status::invalid_argument("the request has no command"))?;
     let command = Box::new(decode_strict(encoded.clone())?);
     let (request_id, agency_id) = context_ids(&command);
     // Uses the same field names as the node that received the request, so that one search finds the log lines of both.
@@ -60,8 +110,7 @@ pub(super) async fn propose(
         Err(ProposeError::TooNew) => "FAILED_PRECONDITION",
         Err(_) => "UNAVAILABLE",
     });
-    let reply = proposed.map_err(|error| refusal(&error))?;
-    Ok(Response::new(ForwardResponse { reply: Some(reply) }))
+    proposed
 }
 
 /// The request id and the agency id of a command. They are empty for an internal command.
@@ -73,12 +122,12 @@ fn context_ids(command: &Command) -> (&str, &str) {
 }
 
 /// Decodes the command, and rejects it if it has fields that this version does not know and would silently drop.
-fn decode_strict(encoded: Bytes) -> Result<Command, Status> {
+fn decode_strict(encoded: Bytes) -> Result<Command, ProposeError> {
     let length = encoded.len();
     match Command::decode(encoded) {
         Ok(command) if command.encoded_len() == length => Ok(command),
-        Ok(_) => Err(refusal(&ProposeError::TooNew)),
-        Err(error) => Err(Status::invalid_argument(format!("a forwarded command cannot be read: {error}"))),
+        Ok(_) => Err(ProposeError::TooNew),
+        Err(error) => Err(ProposeError::Unknown(format!("a forwarded command cannot be read: {error}"))),
     }
 }
 
@@ -94,7 +143,6 @@ mod tests {
     use dancu_proto::registry::{CreatePerson, Write};
     use dancu_proto::store::command::Op;
     use dancu_testkit::fixtures::{context, full_person};
-    use tonic::Code;
 
     use super::*;
 
@@ -114,8 +162,8 @@ mod tests {
         inside[1] += 3;
         inside.splice(2..2, unknown);
         for newer in [outside, inside] {
-            assert_eq!(decode_strict(newer.into()).unwrap_err().code(), Code::Unimplemented);
+            assert_eq!(decode_strict(newer.into()), Err(ProposeError::TooNew));
         }
-        assert_eq!(decode_strict(Bytes::from_static(b"\xff")).unwrap_err().code(), Code::InvalidArgument);
+        assert!(matches!(decode_strict(Bytes::from_static(b"\xff")), Err(ProposeError::Unknown(_))));
     }
 }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `crate::service::write` | CreatePerson, UpdatePerson, PatchPerson, CommitEvent, SetPersonStatus, MergePersons |
 //! | | SetProtection, CommitBatch, CheckWrite |
+//! | `write_stream` | WriteStream |
 //! | `import` | Import |
 //! | `read` | ReadPerson, BatchReadPersons, ReadPersonHistory |
 //! | `find`, `page` | FindPersons and its page tokens |
@@ -14,13 +15,14 @@ pub(crate) mod fuzz;
 mod import;
 mod page;
 mod read;
+mod write_stream;
 
 use futures::stream::BoxStream;
 use tonic::{Request, Response, Status, Streaming};
 
 pub(in crate::service) use self::import::CHUNKS;
 use dancu_proto::registry::write::Write as Op;
-use dancu_proto::registry::{ImportRequest, ImportResponse};
+use dancu_proto::registry::{ImportRequest, ImportResponse, WriteStreamRequest, WriteStreamResponse};
 
 use crate::service::status::required;
 use crate::service::{dispatch, write};
@@ -48,6 +50,16 @@ service! {
     read read_person_history(ReadPersonHistoryRequest) -> ReadPersonHistoryResponse = read::history;
     read find_persons(FindPersonsRequest) -> FindPersonsResponse = find::find;
     {
+        type WriteStreamStream = BoxStream<'static, Result<WriteStreamResponse, Status>>;
+
+        async fn write_stream(
+            &self,
+            request: Request<Streaming<WriteStreamRequest>>,
+        ) -> Result<Response<Self::WriteStreamStream>, Status> {
+            let stream = dispatch::begin_stream(request.extensions())?;
+            Ok(Response::new(write_stream::answers(self.0.clone(), stream, request.into_inner())))
+        }
+
         type ImportStream = BoxStream<'static, Result<ImportResponse, Status>>;
 
         async fn import(

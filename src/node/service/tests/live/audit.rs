@@ -57,7 +57,8 @@ const TRAIL: [&str; 8] = [
 ];
 
 /// The methods that write, or check a write. See `write_log.rs` and `write_audit.rs`.
-const WRITES: [&str; 31] = [
+const WRITES: [&str; 32] = [
+    "PopulationRegistry/WriteStream",
     "ChangeFeed/DeleteFeed",
     "ChangeFeed/PutFeed",
     "Consent/Grant",

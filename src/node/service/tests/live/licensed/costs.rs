@@ -1,7 +1,8 @@
-//! Tests what calls cost: the allocations of a verification, and the quota of calls that are shed.
+//! Tests what calls cost: the allocations of a verification and of a write, and the quota of calls that are shed.
 
 use bytes::Bytes;
 use dancu_proto::registry::verification_server::Verification as _;
+use dancu_proto::registry::{PatchPerson, StreamedWrite, WriteStreamRequest};
 use dancu_testkit::fixtures::address;
 use futures::FutureExt as _;
 use futures::future::join_all;
@@ -61,6 +62,53 @@ fn verification_has_few_allocations_and_small_futures() {
         allocations <= 53 && bytes <= 17_000 && dispatcher <= 1_700 && handler <= 5_400,
         "{allocations} allocations of {bytes} bytes; futures of {dispatcher} and {handler} bytes"
     );
+    runtime.block_on(server.shutdown());
+}
+
+/// Counts everything on the leader from the dispatcher to the encoded results, except HTTP/2 and the log's own thread.
+#[test]
+fn streamed_write_has_few_allocations() {
+    const WRITES: u32 = 64;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let _entered = runtime.enter();
+    let server = runtime.block_on(Server::ready(LimitsConfig::default()));
+    for n in 1..=WRITES {
+        runtime.block_on(server.create(&format!("w-{n}"), person(n))).unwrap();
+    }
+    runtime.block_on(server.license(&[Operation::Patch], &[]));
+    let limits = LimitsConfig::default();
+    let shared = Shared::new(server.node.clone(), &limits, server.metrics.clone(), &CancellationToken::new());
+    let calls = endpoints::all(&shared).unwrap();
+    let connection =
+        Arc::new(ConnectionContext::new(Caller::Known(Principal::agency(AGENCY)), Arc::default()));
+    let revision = || server.node.replica().unwrap().state.view().revision();
+    let measure = |round: u32| {
+        let write = |n| {
+            let person =
+                Some(Person { phone_numbers: vec![format!("090123456{round}")], ..Person::default() });
+            let update_mask = Some(prost_types::FieldMask { paths: vec!["phone_numbers".to_owned()] });
+            let patch =
+                PatchPerson { key: Some(key(id(n))), person, update_mask, expected_record_revision: 0 };
+            let write = Some(Write { write: Some(write::Write::Patch(patch.into())) });
+            StreamedWrite { context: fresh(), write, ..StreamedWrite::default() }
+        };
+        let message = WriteStreamRequest { writes: (1..=WRITES).map(write).collect() }.encode_to_vec();
+        let framed = [&[0][..], &u32::try_from(message.len()).unwrap().to_be_bytes(), &message].concat();
+        let request = hyper::Request::post("/dancu.registry.v1.PopulationRegistry/WriteStream")
+            .version(hyper::Version::HTTP_2)
+            .header("content-type", "application/grpc")
+            .body(Body::new(Full::new(Bytes::from(framed))));
+        let writing = calls.answer(&connection, request.unwrap(), tokio::time::Instant::now());
+        let (before, _inline) = (revision(), dancu_store::testing::simulated::Inline::begin());
+        let counted = allocation_counter::measure(|| {
+            runtime.block_on(writing.then(|response| response.into_body().collect())).unwrap();
+        });
+        assert_eq!(revision(), before + u64::from(WRITES));
+        counted.count_total.div_ceil(WRITES.into())
+    };
+    // Background tasks share the thread, and add to some rounds.
+    let allocations = (0..10).map(measure).min().unwrap();
+    assert!(allocations <= 115, "{allocations} allocations per write");
     runtime.block_on(server.shutdown());
 }
 

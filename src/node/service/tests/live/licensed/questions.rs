@@ -149,6 +149,7 @@ fn writes(of: &About) -> Vec<Question> {
         ("PopulationRegistry/CreatePerson", CreatePersonRequest { context: unconfirmed, create: Some(CreatePerson { person: Some(of.like.clone()), accept_existing: false }) }.encode_to_vec()),
         ("PopulationRegistry/Import", ImportRequest { context: fresh(), chunk: 1, persons: vec![of.like.clone()] }.encode_to_vec()),
         ("PopulationRegistry/UpdatePerson", UpdatePersonRequest { context: fresh(), update: Some(UpdatePerson { key: key(), person: updated, expected_record_revision: 0 }) }.encode_to_vec()),
+        ("PopulationRegistry/WriteStream", WriteStreamRequest { writes: vec![StreamedWrite { context: fresh(), write: Some(Write { write: patch(phone.clone(), "phone_numbers").map(|it| Kind::Patch(it.into())) }), ..Default::default() }] }.encode_to_vec()),
         ("PopulationRegistry/PatchPerson", PatchPersonRequest { context: fresh(), patch: patch(phone, "phone_numbers") }.encode_to_vec()),
         ("UinManagement/GenerateUin", GenerateUinRequest { context: fresh(), assign: Some(AssignPersonalId { key: key(), new_personal_id: place(), replace: false }) }.encode_to_vec()),
         ("UinManagement/ReissueUin", ReissueUinRequest { context: fresh(), ..Default::default() }.encode_to_vec()),
