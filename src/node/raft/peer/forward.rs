@@ -1,5 +1,5 @@
-//! Forwards commands to the leader. They share one stream, on which they are batched (see `dancu_runtime::multiplex`). A leader of
-//! release 0.4.0 or earlier gets one call for each.
+//! Forwards commands to the leader. They share one stream, on which they are batched (see `dancu_runtime::multiplex`). Large commands,
+//! and all commands for a leader of release 0.4.0 or earlier, are sent as single calls.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,6 +24,9 @@ pub const LEADER_HINT: &str = "dancu-leader";
 /// The metadata key that marks a rejection by the leader itself, before it appended anything. A status without this key may come
 /// from the transport, in which case the outcome of the write is unknown.
 const REFUSED: &str = "dancu-refused";
+
+/// A larger command gets a call of its own. Batching would save little, and on a slow link it would hold up the commands behind it.
+const MAX_STREAMED_BYTES: usize = 16 << 10;
 
 /// A leader without the stream may have been upgraded after this time.
 const ASK_AGAIN_AFTER: Duration = Duration::from_secs(10);
@@ -65,6 +68,11 @@ impl Forwarder {
     /// # Errors
     /// Only a rejection by the leader itself guarantees that nothing was appended.
     pub async fn forward(&self, command: Bytes, timeout: Duration) -> Result<Reply, ProposeError> {
+        // Boxed, because it would otherwise enlarge the future of every write.
+        let alone = |command| Box::pin(self.forward_alone(command, timeout));
+        if command.len() > MAX_STREAMED_BYTES {
+            return alone(command).await;
+        }
         let mut ids = HeaderMap::new();
         trace::ids().write_to(&mut ids);
         let headers = ids.iter().map(|(name, value)| TracingHeader {
@@ -80,8 +88,7 @@ impl Forwarder {
         };
         match self.stream.call(asked, command.len()).await {
             Ok(answer) => result_of(answer),
-            // Boxed, because it would otherwise enlarge the future of every write.
-            Err(broken) if is_unsupported(&broken) => Box::pin(self.forward_alone(command, timeout)).await,
+            Err(broken) if is_unsupported(&broken) => alone(command).await,
             Err(broken) => Err(unanswered(broken.status.message())),
         }
     }
