@@ -18,6 +18,7 @@ mod requests;
 mod sealed;
 mod size;
 mod snapshots;
+mod staged;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -4,12 +4,16 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
+use dancu_proto::registry::WriteStreamResponse;
+use dancu_proto::registry::streamed_write_result::Result as Answer;
+use prost::Message as _;
 use serde_json::Value;
 use tonic::Status;
 use tonic_types::StatusExt as _;
 
 use super::questions::CHECK_WRITE;
 use super::types::Types;
+use crate::service::dispatch::WRITE_STREAM;
 
 /// Response fields that differ between any two registries: names, tokens, log positions and salted hashes.
 const OWN: [&str; 13] = [
@@ -35,7 +39,7 @@ pub fn normalized(
     method: &str,
     answer: Result<Option<Bytes>, Status>,
 ) -> Result<String, String> {
-    let answer = answer.map_err(|refused| {
+    let answer = answer.and_then(|answer| as_unary(method, answer)).map_err(|refused| {
         let metadata = refused.get_details_error_info().map(|info| info.metadata).unwrap_or_default();
         let mut details: Vec<_> = metadata.iter().map(|(key, value)| format!("{key}={value}")).collect();
         details.sort();
@@ -48,6 +52,17 @@ pub fn normalized(
     let text = text.join("\n");
     let is_refused = ["/rejected/", "/rejects/", "/error/"].iter().any(|part| text.contains(part));
     if is_refused { Err(text) } else { Ok(text) }
+}
+
+/// Converts the error of a streamed write to its status, whose encoded details have no fixed order.
+fn as_unary(method: &str, answer: Option<Bytes>) -> Result<Option<Bytes>, Status> {
+    if let Some(answer) = answer.clone().filter(|_| method == WRITE_STREAM)
+        && let [result] = &WriteStreamResponse::decode(answer).unwrap().results[..]
+        && let Some(Answer::Error(error)) = &result.result
+    {
+        return Err(Status::with_details(error.code.into(), &error.message, result.status_details.clone()));
+    }
+    Ok(answer)
 }
 
 pub const REFUSED: &str = "a refused write";
