@@ -105,7 +105,7 @@ impl Contest {
 
     /// Runs the rounds. Systems that are compared are measured one after the other.
     pub async fn rounds(&mut self, pace: &Pace, results: &mut Results) {
-        use System::{Ceiling, Dancu, Etcd, Guarded, Postgres};
+        use System::{Ceiling, Dancu, Etcd, Postgres};
         let counts: &[u32] = if pace.quick { &[256, 64, 1] } else { &[256, 64, 8, 1] };
         for round in 1..=pace.rounds {
             step(&format!("round {round} of {}", pace.rounds));
@@ -118,15 +118,23 @@ impl Contest {
             self.turn(Postgres, Work::Read(64), pace.plan(64), results).await;
             self.turn(Dancu, Work::StreamRead, pace.plan(FEW), results).await;
             for &clients in counts.iter().filter(|&&clients| !pace.quick || clients != 64) {
-                for system in [Dancu, Etcd, Guarded] {
-                    self.turn(system, Work::Write(clients), pace.plan(clients), results).await;
-                }
+                self.writes(clients, pace, results).await;
             }
             self.turn(Postgres, Work::Write(64), pace.plan(64), results).await;
             self.turn(Dancu, Work::ReadBesideWrites, pace.plan(256), results).await;
         }
         // The remaining measurements concern only dancu.
         (self.guarded, self.etcd, self.postgres, self.ceiling) = (None, None, None, None);
+    }
+
+    /// One turn of each system that is compared with etcd's writes.
+    pub async fn writes(&self, clients: u32, pace: &Pace, results: &mut Results) {
+        for system in [System::Dancu, System::Etcd, System::Guarded] {
+            self.turn(system, Work::Write(clients), pace.plan(clients), results).await;
+        }
+        if clients == 256 {
+            self.turn(System::Guarded, Work::StreamWrite, pace.plan(clients), results).await;
+        }
     }
 
     async fn turn(&self, system: System, work: Work, plan: Loop, results: &mut Results) {

@@ -14,6 +14,7 @@ use tokio::process::Command;
 use tokio::time::sleep;
 
 use super::grpc::Loop;
+use super::machine::program;
 use super::sample::{Sample, Work};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -62,7 +63,7 @@ impl Dancu {
         change: impl FnOnce(&mut Fleet),
     ) -> Result<Self, String> {
         std::fs::create_dir_all(folder).map_err(|e| e.to_string())?;
-        let mut fleet = Fleet::new(Path::new(env!("CARGO_BIN_EXE_dancu")), folder);
+        let mut fleet = Fleet::new(&program(), folder);
         fleet.settings.storage = StorageConfig::default();
         issuer.iter().for_each(|issuer| fleet.secure(issuer.clone()));
         change(&mut fleet);
@@ -216,7 +217,7 @@ impl Dancu {
     /// `dancu bench` on these nodes.
     pub fn tool(&self, arguments: &[&str]) -> Command {
         let endpoints = self.fleet.client_addresses().join(",");
-        let mut tool = Command::new(env!("CARGO_BIN_EXE_dancu"));
+        let mut tool = Command::new(program());
         tool.args(["--json", "bench", "-e", &endpoints, &format!("--people={}", self.people)])
             .args(arguments)
             .env_remove("DANCU_ENDPOINTS")
@@ -243,6 +244,7 @@ fn arguments(work: Work) -> Vec<&'static str> {
         Work::Read(_) => vec!["verify"],
         // dancu's client also sends its writes to the leader.
         Work::Write(_) => vec!["write", "--target=leader"],
+        Work::StreamWrite => vec!["stream-write", "--target=leader"],
         Work::BatchRead => vec!["batch-verify"],
         Work::StreamRead => vec!["stream-verify"],
         Work::ReadAtLeader => vec!["verify", "--target=leader"],

@@ -19,6 +19,7 @@ use super::comparison::{Pace, VALUE, step};
 use super::dancu::Dancu;
 use super::etcd::Etcd;
 use super::gaps;
+use super::machine::program;
 use super::sample::Work;
 
 /// The round-trip times at which failover is measured, in milliseconds.
@@ -67,7 +68,7 @@ pub fn far(ms: u64) -> Advertise {
 async fn killed(folder: &Path, ms: u64, kills: usize) -> Result<String, String> {
     let said = |error: &dyn std::fmt::Display| error.to_string();
     std::fs::create_dir_all(folder).map_err(|e| said(&e))?;
-    let mut fleet = Fleet::new(Path::new(env!("CARGO_BIN_EXE_dancu")), folder);
+    let mut fleet = Fleet::new(&program(), folder);
     fleet.advertise = Some(far(ms));
     for n in 1..=3 {
         let node = fleet.spawn(&format!("central-{n}"), Role::Central).map_err(|e| said(&e))?;

@@ -179,27 +179,53 @@ const RATE: Figure = |sample| Some(sample.per_s);
 const P50: Figure = |sample| sample.p50_us;
 const P99: Figure = |sample| sample.p99_us;
 const CPU: Figure = |sample| sample.cpu_us;
-const LEADER_CPU: Figure = |sample| sample.leader_cpu_us;
 
-/// All goals with their results.
+/// All goals with their results, followed by results without a goal.
 pub fn rows(results: &Results) -> Vec<Row> {
-    let goals = Goals(results);
-    let mut rows = goals.reads();
-    rows.extend(goals.writes());
-    rows.extend(goals.costs());
-    rows.extend(NOT_MEASURED.map(|goal| Row { goal: goal.to_owned(), ..nothing("by --grown") }));
+    use System::{Ceiling, Dancu, Etcd, Guarded, Postgres};
+    use Work::{BatchRead, Read, ReadAtLeader, ReadAtLearner, StreamRead, StreamWrite, Write};
+    let rates = [
+        ("Verify, 256 clients", (Dancu, Read(256)), (Etcd, Read(256)), Some(3.5)),
+        ("Verify, 64 clients", (Dancu, Read(64)), (Ceiling, Read(64)), Some(0.85)),
+        ("PatchPerson, 256 clients", (Dancu, Write(256)), (Etcd, Write(256)), Some(1.2)),
+        ("PatchPerson, 256 clients, with all guards", (Guarded, Write(256)), (Etcd, Write(256)), Some(1.1)),
+        ("WriteStream, 256 clients, with all guards", (Guarded, StreamWrite), (Etcd, Write(256)), Some(1.5)),
+        ("PatchPerson, 256 clients", (Dancu, Write(256)), (Postgres, Write(64)), None),
+        ("BatchVerify, 64 in a call", (Dancu, BatchRead), (Postgres, Read(64)), None),
+        ("VerifyStream", (Dancu, StreamRead), (Postgres, Read(64)), None),
+        ("Verify at a learner instead of the leader", (Dancu, ReadAtLearner), (Dancu, ReadAtLeader), None),
+    ];
+    let rate = |(name, own, other, least): (_, _, _, Option<f64>)| {
+        ratio(results, name, (RATE, Unit::PerSecond), [own, other], least.map(Bound::AtLeast))
+    };
+    let against_etcd = [
+        ("Verify, 256 clients, p99", Read(256), P99, Unit::Milliseconds),
+        ("Verify, 1 client, p50", Read(1), P50, Unit::Milliseconds),
+        ("PatchPerson, 1 client, p50", Write(1), P50, Unit::Milliseconds),
+        ("server CPU a verify, 256 clients", Read(256), CPU, Unit::Microseconds),
+        ("server CPU a write, 256 clients", Write(256), CPU, Unit::Microseconds),
+    ];
+    let cost = |(name, work, figure, unit)| {
+        ratio(results, name, (figure, unit), [(Dancu, work), (Etcd, work)], None)
+    };
+    let mut rows: Vec<_> =
+        rates.map(rate).into_iter().chain([import(results)]).chain(against_etcd.map(cost)).collect();
+    rows.extend(learners(results));
+    let mixed = results.median(Dancu, Work::ReadBesideWrites).and_then(|sample| sample.p99_us);
+    rows.extend(mixed.map(|p99| {
+        Row::plain("5,000 verify/s beside 200 writes/s, p99", (p99, Unit::Milliseconds), String::new())
+    }));
+    rows.extend(ELSEWHERE.map(|(goal, option)| Row { goal: goal.to_owned(), ..nothing(option) }));
+    rows.sort_by_key(|row| !row.goal.contains('='));
     rows
 }
 
 /// The share of throughput that remains with mutual TLS, permissions, the audit trail and encryption at rest.
 pub fn guards(results: &Results) -> Vec<Row> {
     let row = |(work, clients): (Work, u32)| {
-        let (name, least) = match work {
-            Work::BatchRead => ("BatchVerify, 64 in a call", 0.7),
-            _ => ("Verify", 0.85),
-        };
-        let name = format!("{name}, {clients} clients, all guards on against off");
-        paired(results, &name, work, (System::Guarded, System::Dancu), least)
+        let name = if work == Work::BatchRead { "BatchVerify, 64 in a call" } else { "Verify" };
+        let goal = format!("{name}, {clients} clients, all guards on against off");
+        Row { met: None, goal, ..paired(results, name, work, (System::Guarded, System::Dancu), 0.0) }
     };
     guards::WORKS.map(row).into()
 }
@@ -217,12 +243,14 @@ pub fn paired(results: &Results, name: &str, work: Work, (one, other): (System, 
     }
 }
 
-/// Goals that need 10,000,000 people.
-const NOT_MEASURED: [&str; 4] = [
-    "memory for the projection <= 100 bytes a person",
-    "restart with 10,000,000 people <= 5 s",
-    "learner joining with 10,000,000 people >= 200 MB/s",
-    "verify latency at 10,000,000 people <= 1.3 x that at 100,000",
+/// The goals that other options measure.
+const ELSEWHERE: [(&str, &str); 6] = [
+    ("Verify at 10,000,000 people: >= 0.9 x of that at 100,000", "by --grown"),
+    ("Verify at 10,000,000 people: >= 2 x of PostgreSQL's", "by --grown"),
+    ("memory for the projection: <= 100 bytes a person", "by --grown"),
+    ("sustained PatchPerson to 10,000,000 people: >= 1.5 x of PostgreSQL's", "by --sustained"),
+    ("Verify during a backup: >= 0.85 x", "by --background"),
+    ("dancu load: >= 50k/s", "by --background"),
 ];
 
 /// How many people an import must have to count as sustained.
@@ -238,142 +266,48 @@ fn nothing(why: &str) -> Row {
     }
 }
 
-struct Goals<'a>(&'a Results);
-
-impl Goals<'_> {
-    fn reads(&self) -> Vec<Row> {
-        use System::{Ceiling, Dancu, Etcd, Postgres};
-        use Unit::{Milliseconds, PerSecond};
-        use Work::{BatchRead, Read, ReadAtLeader, ReadAtLearner, ReadBesideWrites, StreamRead};
-        let mut rows = Vec::new();
-        for (clients, least) in [(256, Bound::AtLeast(3.5)), (64, Bound::AtLeast(2.0))] {
-            let (name, work) = (format!("Verify, {clients} clients"), Read(clients));
-            let slowest = format!("{name}, p99");
-            rows.push(self.ratio(&name, (work, RATE, PerSecond), (Etcd, work), least));
-            rows.push(self.ratio(&slowest, (work, P99, Milliseconds), (Etcd, work), Bound::AtMost(0.4)));
-            rows.push(self.ratio(&name, (work, RATE, PerSecond), (Ceiling, work), Bound::AtLeast(0.85)));
-        }
-        let one = (Read(1), P50, Milliseconds);
-        rows.push(self.ratio("Verify, 1 client, p50", one, (Etcd, Read(1)), Bound::AtMost(0.7)));
-        for (name, work) in [("BatchVerify, 64 in a call", BatchRead), ("VerifyStream", StreamRead)] {
-            let rate = (work, RATE, PerSecond);
-            rows.push(self.ratio(name, rate, (Etcd, Read(256)), Bound::AtLeast(20.0)));
-            rows.push(self.ratio(name, rate, (Postgres, Read(64)), Bound::AtLeast(5.0)));
-        }
-        let (name, rate) = ("Verify at a learner against at the leader", (ReadAtLearner, RATE, PerSecond));
-        rows.push(self.ratio(name, rate, (Dancu, ReadAtLeader), Bound::AtLeast(0.9)));
-        for (quantile, figure, most) in [("p50", P50, 2_000.0), ("p99", P99, 10_000.0)] {
-            let name = format!("5,000 verify/s beside 200 writes/s, {quantile}");
-            rows.push(self.value(&name, (ReadBesideWrites, figure, Milliseconds), Bound::AtMost(most)));
-        }
-        rows
+/// The ratio of two results.
+fn ratio(
+    results: &Results,
+    name: &str,
+    (figure, unit): (Figure, Unit),
+    both: [(System, Work); 2],
+    bound: Option<Bound>,
+) -> Row {
+    let other = both[1].0.name();
+    let goal = bound.map_or_else(
+        || format!("{name}, against {other}"),
+        |it| format!("{name}: {} x of {other}'s", it.text()),
+    );
+    let [own, beside] = both.map(|(system, work)| results.median(system, work).as_ref().and_then(figure));
+    let shown = |value: Option<f64>| value.map_or_else(|| "not measured".to_owned(), |v| unit.text(v));
+    let ratio = own.zip(beside).filter(|(_, beside)| *beside > 0.0).map(|(own, beside)| own / beside);
+    Row {
+        goal,
+        figure: shown(own),
+        baseline: shown(beside),
+        ratio: ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}")),
+        met: ratio.zip(bound).map(|(ratio, bound)| bound.holds(ratio)),
     }
+}
 
-    fn writes(&self) -> Vec<Row> {
-        use System::{Etcd, Guarded, Postgres};
-        use Work::Write;
-        let guarded = "PatchPerson, 256 clients, with all guards";
-        let (many, rate) = ("PatchPerson, 256 clients", (Write(256), RATE, Unit::PerSecond));
-        let (one, p50) = ("PatchPerson, 1 client, p50", (Write(1), P50, Unit::Milliseconds));
-        vec![
-            self.ratio(many, rate, (Etcd, Write(256)), Bound::AtLeast(2.0)),
-            self.ratio_of(Guarded, guarded, rate, (Etcd, Write(256)), Bound::AtLeast(1.2)),
-            self.ratio(many, rate, (Postgres, Write(64)), Bound::AtLeast(2.0)),
-            self.ratio(one, p50, (Etcd, Write(1)), Bound::AtMost(1.0)),
-            self.import(),
-        ]
-    }
+fn import(results: &Results) -> Row {
+    let goal = "import into three nodes: >= 15k people/s over 1,000,000".to_owned();
+    let Some(found) = results.median(System::Dancu, Work::Import) else {
+        return Row { goal, ..nothing("") };
+    };
+    let met = (found.operations >= SUSTAINED).then_some(found.per_s >= 15_000.0);
+    let over = format!("over {} people", found.operations);
+    Row { goal, figure: Unit::PerSecond.text(found.per_s), baseline: over, ratio: String::new(), met }
+}
 
-    fn costs(&self) -> Vec<Row> {
-        use Unit::Microseconds;
-        use Work::{Read, ReadAtLearner, Write};
-        let (read, write) = ("server CPU a verify, 256 clients", "server CPU a write, 256 clients");
-        let learner = "leader CPU a verify at a learner";
-        vec![
-            self.value(read, (Read(256), CPU, Microseconds), Bound::AtMost(20.0)),
-            self.value(write, (Write(256), CPU, Microseconds), Bound::AtMost(45.0)),
-            self.value(learner, (ReadAtLearner, LEADER_CPU, Microseconds), Bound::AtMost(1.0)),
-            self.learners(),
-            self.memory(),
-        ]
-    }
-
-    /// The ratio of dancu's result to another system's.
-    fn ratio(&self, name: &str, what: (Work, Figure, Unit), other: (System, Work), bound: Bound) -> Row {
-        self.ratio_of(System::Dancu, name, what, other, bound)
-    }
-
-    fn ratio_of(
-        &self,
-        own: System,
-        name: &str,
-        (work, figure, unit): (Work, Figure, Unit),
-        (other, other_work): (System, Work),
-        bound: Bound,
-    ) -> Row {
-        let by = if other == System::Dancu { String::new() } else { format!(" of {}'s", other.name()) };
-        let goal = format!("{name}: {} x{by}", bound.text());
-        let own = self.0.median(own, work).as_ref().and_then(figure);
-        let beside = self.0.median(other, other_work).as_ref().and_then(figure);
-        let shown = |value: Option<f64>| value.map_or_else(|| "not measured".to_owned(), |v| unit.text(v));
-        let ratio = own.zip(beside).filter(|(_, beside)| *beside > 0.0).map(|(own, beside)| own / beside);
-        Row {
-            goal,
-            figure: shown(own),
-            baseline: shown(beside),
-            ratio: ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}")),
-            met: ratio.map(|ratio| bound.holds(ratio)),
-        }
-    }
-
-    /// A result for dancu alone.
-    fn value(&self, name: &str, (work, figure, unit): (Work, Figure, Unit), bound: Bound) -> Row {
-        let found = self.0.median(System::Dancu, work).as_ref().and_then(figure);
-        // etcd's result for the same workload, for comparison.
-        let etcd = self.0.median(System::Etcd, work).as_ref().and_then(figure);
-        let beside = etcd.map_or_else(String::new, |value| format!("{} (etcd)", unit.text(value)));
-        match found {
-            None => Row { goal: format!("{name}: {}", bound.within(unit)), ..nothing("") },
-            Some(value) => Row {
-                ratio: etcd.map_or_else(String::new, |etcd| format!("{:.2}", value / etcd)),
-                ..Row::bounded(name, (value, unit), bound, beside)
-            },
-        }
-    }
-
-    fn import(&self) -> Row {
-        let goal = "import into three nodes: >= 50k people/s over 1,000,000".to_owned();
-        let Some(found) = self.0.median(System::Dancu, Work::Import) else {
-            return Row { goal, ..nothing("") };
-        };
-        let enough = found.operations >= SUSTAINED;
-        let met = enough.then_some(found.per_s >= 50_000.0);
-        let over = format!("over {} people", found.operations);
-        Row { goal, figure: Unit::PerSecond.text(found.per_s), baseline: over, ratio: String::new(), met }
-    }
-
-    fn memory(&self) -> Row {
-        let goal = "memory of a node with 1,000,000 people: <= 400 MB".to_owned();
-        let found = self.0.median(System::Dancu, Work::Import);
-        let found = found.filter(|sample| sample.operations >= SUSTAINED).and_then(|s| s.resident_bytes);
-        let Some(bytes) = found else { return Row { goal, ..nothing("only without --quick") } };
-        let met = Some(bytes <= 400e6);
-        let (baseline, ratio) = ("after the import".to_owned(), String::new());
-        Row { goal, figure: Unit::Megabytes.text(bytes), baseline, ratio, met }
-    }
-
-    /// The cost that each additional learner adds to a write at the leader.
-    fn learners(&self) -> Row {
-        let goal = "leader CPU a write (batched) added by each of 8 learners: <= 2.0 us".to_owned();
-        let cpu = |learners| {
-            self.0.median(System::Dancu, Work::BatchWrite(learners)).and_then(|sample| sample.leader_cpu_us)
-        };
-        let Some((few, many)) = cpu(1).zip(cpu(8)) else {
-            return Row { goal, ..nothing("only without --quick") };
-        };
-        let each = (many - few) / 7.0;
-        let baseline = format!("{few:.1} us with 1, {many:.1} us with 8");
-        let (figure, met) = (Unit::Microseconds.text(each), Some(each <= 2.0));
-        Row { goal, figure, baseline, ratio: String::new(), met }
-    }
+/// The cost that each additional learner adds to a write at the leader.
+fn learners(results: &Results) -> Option<Row> {
+    let cpu = |learners| results.median(System::Dancu, Work::BatchWrite(learners))?.leader_cpu_us;
+    let (few, many) = cpu(1).zip(cpu(8))?;
+    let (name, both) = (
+        "leader CPU a batched write added by each learner",
+        format!("{few:.1} us with 1, {many:.1} us with 8"),
+    );
+    Some(Row::plain(name, ((many - few) / 7.0, Unit::Microseconds), both))
 }

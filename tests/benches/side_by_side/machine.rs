@@ -11,7 +11,7 @@ use tokio::time::sleep;
 const TICKS: f64 = 100.0;
 
 /// A node counts as idle once it has used less than 5% of a CPU for this long.
-const IDLE_PERIOD: Duration = Duration::from_secs(5);
+pub const IDLE_PERIOD: Duration = Duration::from_secs(5);
 /// How long to wait for a node to become idle.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -133,4 +133,9 @@ pub fn description() -> String {
         kilobytes.unwrap_or_default() / 1e6,
         kernel.trim()
     )
+}
+
+/// The binary to measure: the one in `DANCU_PROGRAM`, or else the one that was built with this benchmark.
+pub fn program() -> std::path::PathBuf {
+    std::env::var_os("DANCU_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_dancu").into()).into()
 }

@@ -13,6 +13,7 @@
 //! | `feed` | Measures change feeds: latency, catch-up, snapshots, and their effect on other requests. |
 //! | `register` | Populates one node with many people, using `dancu load`. |
 //! | `scaling` | Measures the costs that grow with the number of people. |
+//! | `sustained` | Measures writes to a large registry, including compaction and expiry. |
 //! | `lookups` | Measures verifications that miss the caches: in a large registry, and on a slow disk. |
 //! | `background`, `statistics` | Measure how a backup, a joining node or a statistics scan affects clients. |
 //! | `restore` | Restores a week of archived Raft log from a slow object store. |
@@ -45,6 +46,7 @@ mod restore;
 mod sample;
 mod scaling;
 mod statistics;
+mod sustained;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -107,6 +109,14 @@ struct Args {
     /// and verifications beside 100 feeds
     #[arg(long, conflicts_with_all = ["grown", "background", "guards", "distance"])]
     feed: bool,
+    /// Only measure writes to three nodes with many people, beside PostgreSQL, in 3 turns of a minute [default number: 10000000]
+    #[arg(long, value_name = "PEOPLE", num_args = 0..=1, default_missing_value = "10000000",
+        value_parser = clap::value_parser!(u64).range(10_000..=100_000_000),
+        conflicts_with_all = ["grown", "background", "guards", "distance", "feed"])]
+    sustained: Option<u64>,
+    /// Only measure writes with 256 clients beside etcd, in 15 turns of two seconds
+    #[arg(long, conflicts_with_all = ["grown", "background", "guards", "distance", "feed", "sustained"])]
+    writes: bool,
     /// Folder for all data, on a real disk [default: the system's temporary folder]
     #[arg(long)]
     data: Option<PathBuf>,
@@ -119,6 +129,16 @@ struct Args {
 }
 
 impl Args {
+    fn pace(&self) -> Pace {
+        let (rounds, seconds) = match (self.guards, self.sustained) {
+            (true, _) => Some((60, 1.0)),
+            (_, Some(_)) => Some((3, 60.0)),
+            _ => self.writes.then_some((15, 2.0)),
+        }
+        .unzip();
+        Pace::new(self.quick, self.rounds.or(rounds), self.seconds.or(seconds))
+    }
+
     /// The number of people to import.
     fn imported(&self) -> u64 {
         self.import.unwrap_or(if self.quick { 30_000 } else { 1_000_000 })
@@ -182,10 +202,14 @@ async fn measure(args: &Args) -> Result<(), String> {
     // If this program runs as root, PostgreSQL runs as another user.
     let open = std::fs::Permissions::from_mode(0o755);
     std::fs::set_permissions(folder, open).map_err(|e| format!("{}: {e}", folder.display()))?;
-    let pace = match args.guards {
-        true => Pace::new(args.quick, args.rounds.or(Some(60)), args.seconds.or(Some(1.0))),
-        false => Pace::new(args.quick, args.rounds, args.seconds),
-    };
+    let pace = args.pace();
+    if let Some(people) = args.sustained {
+        let outcome = sustained::measure(folder, people, &pace).await?;
+        return report_outcome(args, (&pace, begun), people, outcome, "sustained.json");
+    }
+    if args.writes {
+        return writes(args, (&pace, begun), folder).await;
+    }
     if args.distance {
         let text = distance::measure(folder, args.people, args.rounds, &pace).await?;
         println!("{text}\n{}; took {} s", machine::description(), begun.elapsed().as_secs());
@@ -234,6 +258,17 @@ async fn measure(args: &Args) -> Result<(), String> {
     };
     report(args, (&pace, begun), &found, "summary.json")?;
     plots(args, &results)
+}
+
+/// Compares only the writes, in enough turns for a stable ratio.
+async fn writes(args: &Args, how: (&Pace, Instant), folder: &Path) -> Result<(), String> {
+    let (contest, mut results) = (Contest::set_up(folder, args.people).await?, Results::default());
+    for _ in 0..how.0.rounds {
+        contest.writes(256, how.0, &mut results).await;
+    }
+    let rows: Vec<_> = goals::rows(&results).into_iter().filter(|row| !row.ratio.is_empty()).collect();
+    let (systems, figures, troubles) = (&contest.versions, results.json().into(), &results.troubles);
+    report(args, how, &Findings { systems, keys: args.people, rows: &rows, figures, troubles }, "writes.json")
 }
 
 /// Measures one large node. Its data takes long to load, so it is deleted only after a run without a failure.

@@ -33,10 +33,11 @@ impl Postgres {
         let ports: [u16; 3] = free_ports().map_err(|e| e.to_string())?;
         let mut started = Self::new(folder, ports[0])?;
         started.start_primary("shared_buffers=512MB\nsynchronous_standby_names='ANY 1 (s1,s2)'")?;
+        // Copying the filled table is faster than replicating it.
+        started.fill("table", keys, size)?;
         for (n, port) in (1..).zip(&ports[1..]) {
             started.start_standby(n, *port)?;
         }
-        started.fill("table", keys, size)?;
         Ok(started)
     }
 
@@ -47,9 +48,6 @@ impl Postgres {
         started.start_primary(&format!("shared_buffers={cache_mb}MB"))?;
         // Without a write-ahead log, the table fills faster and is read at the same speed.
         started.fill("unlogged table", keys, size)?;
-        // Otherwise the first read of each page would write to it.
-        started.execute("vacuum freeze c")?;
-        started.execute("checkpoint")?;
         Ok(started)
     }
 
@@ -101,7 +99,13 @@ impl Postgres {
     fn execute(&self, statements: &str) -> Result<(), String> {
         let port = self.port.to_string();
         let database = ["-h", "127.0.0.1", "-p", &port, "-U", USER, "-d", "postgres", "-q", "-c", statements];
-        run(self.program("psql").args(database)).map(drop)
+        // The standbys may not exist yet.
+        run(self.program("psql").env("PGOPTIONS", "-c synchronous_commit=local").args(database)).map(drop)
+    }
+
+    /// Writes the primary's changed pages to disk.
+    pub fn checkpoint(&self) -> Result<(), String> {
+        self.execute("checkpoint")
     }
 
     fn fill(&self, kind: &str, keys: u64, size: usize) -> Result<(), String> {
@@ -113,6 +117,9 @@ impl Postgres {
             keys - 1
         );
         self.execute(&table)?;
+        // Otherwise the first read of each page would write to it.
+        self.execute("vacuum freeze c")?;
+        self.checkpoint()?;
         let choose = format!("\\set k random(0, {})\n", keys - 1);
         let get = format!("{choose}select v from c where k = :k;\n");
         let put = format!("{choose}update c set v = {} where k = :k;\n", random("random()"));

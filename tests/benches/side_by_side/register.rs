@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use dancu::cli::lab::bootstrap;
-use dancu::cli::lab::fleet::{Fleet, Host, Issuer};
+use dancu::cli::lab::fleet::{Fleet, Issuer};
 use dancu::config::{BackupConfig, NodeConfig, Role, StorageConfig};
 use dancu_harness::slow_reads::SlowReads;
 use serde_json::{Value, json};
@@ -17,6 +17,7 @@ use tokio::time::sleep;
 use super::comparison::note;
 use super::dancu::{AGENCY, Dancu, POLL};
 use super::machine;
+use super::machine::program;
 
 /// The timeout for every step.
 pub const TIMEOUT: Duration = Duration::from_secs(3600);
@@ -73,30 +74,45 @@ pub struct Observed {
 
 /// Loads people from a file or, if there is none, from a generator that runs concurrently. Then starts the node.
 pub async fn load(folder: &Path, people: u64, file: Option<&Path>) -> Result<(Dancu, Loaded), String> {
-    load_on(None, folder, people, file, Setup::default()).await
+    load_on(|_| {}, folder, people, file, Setup::default()).await
+}
+
+/// Like [`load`] with a generator, but without the security features, and with replies that expire after a minute.
+pub async fn load_for_writes(folder: &Path, people: u64) -> Result<Dancu, String> {
+    let change = |fleet: &mut Fleet| {
+        (fleet.settings.audit.enabled, fleet.encrypted) = (false, false);
+        fleet.settings.raft.request_window_ms = 60_000;
+    };
+    Ok(load_on(change, folder, people, None, Setup::default()).await?.0)
 }
 
 /// Like [`load`] with a generator, for a node whose disk reads are observed.
 pub async fn load_observed(folder: &Path, people: u64, setup: Setup) -> Result<(Observed, Loaded), String> {
     std::fs::create_dir_all(folder).map_err(|e| e.to_string())?;
     let disk = SlowReads::new(folder);
-    let (dancu, loaded) =
-        load_on(Some(disk.host(folder.join("central-1"))), folder, people, None, setup).await?;
+    let (dancu, loaded) = load_on(
+        |fleet| fleet.hosts.push_back(disk.host(folder.join("central-1"))),
+        folder,
+        people,
+        None,
+        setup,
+    )
+    .await?;
     Ok((Observed { dancu, disk }, loaded))
 }
 
 async fn load_on(
-    host: Option<Host>,
+    change: impl FnOnce(&mut Fleet),
     folder: &Path,
     people: u64,
     file: Option<&Path>,
     Setup { tls, block_cache_mb }: Setup,
 ) -> Result<(Dancu, Loaded), String> {
     std::fs::create_dir_all(folder).map_err(|e| e.to_string())?;
-    let mut fleet = Fleet::new(Path::new(env!("CARGO_BIN_EXE_dancu")), folder);
+    let mut fleet = Fleet::new(&program(), folder);
     fleet.settings.storage =
         StorageConfig { block_cache_mb, projection_mb: block_cache_mb, ..StorageConfig::default() };
-    fleet.hosts.extend(host);
+    change(&mut fleet);
     let issuer = tls.then(|| Issuer::of(&folder.join("certs"), AGENCY).map(Arc::new));
     let issuer = issuer.transpose().map_err(|e| e.to_string())?;
     issuer.iter().for_each(|issuer| fleet.secure(issuer.clone()));
@@ -213,7 +229,7 @@ impl Backup {
 
 /// A command that runs the `dancu` binary under test.
 pub fn tool(arguments: &[&str]) -> Command {
-    let mut tool = Command::new(env!("CARGO_BIN_EXE_dancu"));
+    let mut tool = Command::new(program());
     tool.arg("--json").args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     tool
 }

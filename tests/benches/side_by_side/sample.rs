@@ -42,6 +42,8 @@ pub enum Work {
     Read(u32),
     /// One change of one person or key per call; with this many clients.
     Write(u32),
+    /// `Write` with 256 clients, over write streams.
+    StreamWrite,
     /// 64 people per call.
     BatchRead,
     /// Streams with 64 requests in flight.
@@ -64,6 +66,7 @@ impl Work {
         match self {
             Self::Read(clients) => format!("read, {clients} clients"),
             Self::Write(clients) => format!("write, {clients} clients"),
+            Self::StreamWrite => "write, 256 clients on streams".to_owned(),
             Self::BatchRead => "read, 64 in a call".to_owned(),
             Self::StreamRead => "read, streams".to_owned(),
             Self::ReadAtLeader => "read at the leader, 256 clients".to_owned(),
