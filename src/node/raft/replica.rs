@@ -14,7 +14,6 @@ use dancu_runtime::tls::Tls;
 use dancu_runtime::trace::{self, Stage};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Config, SnapshotPolicy};
-use prost::Message;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -272,14 +271,23 @@ impl Replica {
     ///
     /// # Errors
     /// See [`ProposeError`].
-    pub async fn propose(&self, command: Submission, deadline: Instant) -> Result<Reply, ProposeError> {
+    pub async fn propose(&self, command: Command, deadline: Instant) -> Result<Reply, ProposeError> {
+        self.propose_encoded(command.into(), deadline).await
+    }
+
+    /// Like [`Replica::propose`], for a command that is already encoded.
+    pub(super) async fn propose_encoded(
+        &self,
+        command: Submission,
+        deadline: Instant,
+    ) -> Result<Reply, ProposeError> {
         if let Some(what) = self.fault.what() {
             return Err(ProposeError::Stopped(what));
         }
         if let Some(why) = self.agreement.unresolved_divergence(&self.raft) {
             return Err(ProposeError::InDoubt(why));
         }
-        self.proposer.submit(command, deadline).await
+        self.proposer.submit_encoded(command, deadline).await
     }
 
     /// Submits a command to the leader, which may be this node, and returns the state machine's reply.
@@ -340,10 +348,10 @@ impl Replica {
         deadline: Instant,
     ) -> Result<Reply, ProposeError> {
         let left = || deadline.saturating_duration_since(Instant::now());
-        match self.calls.forward(leader, command.encoded().clone(), left()).await {
+        match self.calls.forward_encoded(leader, command.encoded().clone(), left()).await {
             Err(ProposeError::TooNew) if command.command().sender.is_some() => {
-                let without = Command { sender: None, ..command.command().clone() }.encode_to_vec();
-                self.calls.forward(leader, without.into(), left()).await
+                let without = Command { sender: None, ..command.command().clone() };
+                self.calls.forward(leader, &without, left()).await
             }
             result => result,
         }
@@ -353,7 +361,7 @@ impl Replica {
         let Some(id) = leader::current(&self.raft) else { return Err(ProposeError::NotLeader(None)) };
         let done = async {
             if id == self.identity.node_id {
-                return self.propose(command.for_attempt(), deadline).await;
+                return self.propose_encoded(command.for_attempt(), deadline).await;
             }
             let member = leader::member(&self.raft, id).ok_or(ProposeError::NotLeader(None))?;
             self.metrics.forwards_total.inc();

@@ -14,7 +14,7 @@ use dancu_proto::peer::{
     IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest, ReadAuditExcerptRequest,
     ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
 };
-use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Reply};
+use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Command, Reply};
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::time::Instant;
@@ -26,6 +26,7 @@ use crate::raft::levels::Offers;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, Me, To};
 use crate::raft::peer::chunk_size::ChunkSize;
 use crate::raft::peer::forward::Forwarder;
+pub use crate::raft::peer::forward::{LEADER_HINT, refusal};
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::round_trip::RoundTrips;
 use crate::raft::stall::LastResponse;
@@ -215,6 +216,16 @@ impl PeerCalls {
     /// # Errors
     /// Only a rejection by the leader itself guarantees that nothing was appended.
     pub async fn forward(
+        &self,
+        leader: &Member,
+        command: &Command,
+        timeout: Duration,
+    ) -> Result<Reply, ProposeError> {
+        self.forward_encoded(leader, command.encode_to_vec().into(), timeout).await
+    }
+
+    /// Like [`PeerCalls::forward`], for an encoded command.
+    pub(in crate::raft) async fn forward_encoded(
         &self,
         leader: &Member,
         command: Bytes,

@@ -124,7 +124,16 @@ impl Proposer {
     ///
     /// # Errors
     /// See [`ProposeError`]: only `NotLeader` and `Overloaded` guarantee that nothing was appended.
-    pub async fn submit(&self, mut submission: Submission, deadline: Instant) -> Result<Reply, ProposeError> {
+    pub async fn submit(&self, command: Command, deadline: Instant) -> Result<Reply, ProposeError> {
+        self.submit_encoded(command.into(), deadline).await
+    }
+
+    /// Like [`Proposer::submit`], for a command that is already encoded.
+    pub(super) async fn submit_encoded(
+        &self,
+        mut submission: Submission,
+        deadline: Instant,
+    ) -> Result<Reply, ProposeError> {
         let (reply, answer) = oneshot::channel();
         let bytes = submission.encoded().len();
         let share =

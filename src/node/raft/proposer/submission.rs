@@ -1,5 +1,5 @@
 //! A command on its way to the leader's decision. It is encoded once and never copied: the decision takes the decoded command,
-//! and everything else shares the bytes. Whoever needs the command after that, such as a retry, decodes it again.
+//! and everything else shares the bytes. A later use of the command, such as a retry, decodes it again.
 
 use bytes::Bytes;
 use dancu_domain::command::entropy_bytes;

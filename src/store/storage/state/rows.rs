@@ -67,7 +67,7 @@ pub(super) struct Rows {
     entry_begin: usize,
     /// The hash of what precedes the current entry's rows.
     hash: Sha256,
-    /// By table number: the position in `rows` of the last row with each key, except for the rows that nobody looks up.
+    /// By table number: the position in `rows` of the last row with each key, except for rows that are never looked up.
     index: [BTreeMap<Key, usize>; Table::ALL.len() + 1],
 }
 

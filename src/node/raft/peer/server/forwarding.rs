@@ -100,7 +100,7 @@ async fn propose(
         let (request_id, agency_id) = context_ids(&command);
         trace::identify(request_id, agency_id);
         tracing::debug!("a write forwarded by another node");
-        replica.propose(Submission::received(command, encoded), deadline).await
+        replica.propose_encoded(Submission::received(command, encoded), deadline).await
     };
     let proposed = trace.scope(proposing.instrument(span)).await;
     // The codes that the forwarding node returns if it does not retry.
