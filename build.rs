@@ -87,6 +87,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
     // A rejection is the error of most results, so it must stay small.
     config.boxed(".dancu.registry.v1.Rejection.localizable");
+    // These are rare, and must not enlarge every context, command and reply.
+    config.boxed(".dancu.registry.v1.RequestContext.proposal");
+    for variant in ["Command.op.submit_change_request", "Command.op.decide_change_request"] {
+        config.boxed(format!(".dancu.store.v1.{variant}"));
+    }
+    for variant in ["Reply.reply.change_request", "Reply.reply.checked", "PolicyRow.row.change_request"] {
+        config.boxed(format!(".dancu.store.v1.{variant}"));
+    }
     for name in HASHABLE {
         config.type_attribute(format!(".dancu.{name}"), "#[derive(Eq, Hash)]");
     }

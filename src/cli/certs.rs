@@ -134,6 +134,9 @@ pub enum Issue {
         /// The officer's full name, for example "Trần Thị Bình"
         #[arg(long)]
         name: Option<String>,
+        /// The officer's role, for example clerk or chief. It selects among the agency's policies
+        #[arg(long)]
+        role: Option<String>,
         /// The officer's certificate signing request (PKCS #10, PEM), so that the private key stays with the officer
         #[arg(long, value_name = "FILE")]
         csr: Option<PathBuf>,
@@ -236,9 +239,12 @@ impl Issue {
         match self {
             Self::Node { name, .. } => named(Kind::Node, name),
             Self::Agency { id, .. } => named(Kind::Agency, id),
-            Self::Officer { agency, staff_id, name, .. } => {
-                officer(agency, staff_id, name.as_deref().unwrap_or_default())
-            }
+            Self::Officer { agency, staff_id, name, role, .. } => officer(
+                agency,
+                staff_id,
+                name.as_deref().unwrap_or_default(),
+                role.as_deref().unwrap_or_default(),
+            ),
             Self::Operator { name, role } => {
                 named(Kind::Operator, name)?;
                 let right = match role {
@@ -350,7 +356,7 @@ fn revoke(
     output: &Output,
 ) -> Result<ExitCode, Failure> {
     let holder = match (kind, of) {
-        (Kind::Officer, Some(agency)) => officer(agency, name, "")?,
+        (Kind::Officer, Some(agency)) => officer(agency, name, "", "")?,
         (_, Some(_)) => return Err(Failure::Input("--of applies only to an officer".to_owned())),
         (_, None) => named(kind, name)?,
     };
@@ -401,11 +407,17 @@ fn named(kind: Kind, name: &str) -> Result<Principal, Failure> {
 }
 
 /// Validates an officer. Accepts text as people type or paste it: in any Unicode form, and with extra spaces.
-fn officer(agency: &str, staff_id: &str, name: &str) -> Result<Principal, Failure> {
+fn officer(agency: &str, staff_id: &str, name: &str, role: &str) -> Result<Principal, Failure> {
     named(Kind::Agency, agency)?;
     let tidy = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ").nfc().collect::<String>();
     let officer =
-        Officer::new(agency, &tidy(staff_id), &with_apostrophes(tidy(name).into()).replace(APOSTROPHES, "'"));
+        Officer::new(agency, &tidy(staff_id), &with_apostrophes(tidy(name).into()).replace(APOSTROPHES, "'"))
+            .with_role(role.trim());
+    if !officer.has_valid_role() {
+        return Err(Failure::Input(format!(
+            "\"{role}\" is not a valid role: use at most 40 of a to z, 0 to 9, '-' and '.'"
+        )));
+    }
     if !officer.has_valid_id() {
         return Err(Failure::Input(format!(
             "\"{staff_id}\" is not a valid staff ID: use 1 to {} letters, digits, spaces, '.', '-', '_' and '/'. The \
@@ -515,7 +527,7 @@ mod tests {
     #[test]
     fn officer_is_accepted_as_people_type_it() {
         let expected = Principal::officer("G01", "HĐ/17", "H'Hen Niê");
-        assert_eq!(officer("G01", " HĐ/17 ", " H’Hen  Nie\u{302}").ok(), Some(expected));
+        assert_eq!(officer("G01", " HĐ/17 ", " H’Hen  Nie\u{302}", "").ok(), Some(expected));
     }
 
     #[test]
@@ -525,7 +537,7 @@ mod tests {
             ("G01", "Nguyễn Thị Thanh Hương", "", "--name"),
             ("G01", "7", "Bình (trưởng phòng)", "valid name for an officer"),
         ] {
-            let Err(Failure::Input(message)) = officer(agency, staff_id, name) else { panic!("{cause}") };
+            let Err(Failure::Input(message)) = officer(agency, staff_id, name, "") else { panic!("{cause}") };
             assert!(message.contains(cause), "{message}");
         }
     }

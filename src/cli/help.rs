@@ -54,6 +54,8 @@ fn groups() -> [(&'static str, &'static [&'static str]); 6] {
                 "credential",
                 "eid",
                 "household",
+                "request",
+                "residents",
                 "attributes",
                 "procedures",
                 "unit",

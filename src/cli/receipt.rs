@@ -154,7 +154,10 @@ fn checked_text(checked: &Checked) -> String {
     };
     let row = |(place, it): (usize, &dancu_store::receipt::Disclosed)| {
         let words = [&it.attribute, &it.verdict, &it.strength].map(|word| language::word(word));
-        words.into_iter().chain([precision_text(&it.precision).to_owned(), of(place)]).collect()
+        let notes =
+            [precision_text(&it.precision), if it.under_review { tr(m::VERIFY_UNDER_REVIEW) } else { "" }];
+        let notes: Vec<&str> = notes.into_iter().filter(|note| !note.is_empty()).collect();
+        words.into_iter().chain([notes.join("; "), of(place)]).collect()
     };
     let rows: Vec<_> = content.verdicts.iter().enumerate().map(row).collect();
     let headers =

@@ -121,7 +121,12 @@ fn answer_text(answer: &VerifyResponse) -> String {
     let row = |v: &AttributeVerdict| {
         let words = [word(v.attribute()), word(v.verdict()), word(v.strength())].map(language::word);
         let day = v.on.map(|on| localize(m::VerifyAsOf { date: dancu_ui::words::date(on) }));
-        let notes: Vec<_> = day.into_iter().chain([note(v)]).filter(|note| !note.is_empty()).collect();
+        let notes: Vec<_> = day
+            .into_iter()
+            .chain([note(v)])
+            .chain(v.under_review.then(|| localize(m::VERIFY_UNDER_REVIEW)))
+            .filter(|note| !note.is_empty())
+            .collect();
         words.into_iter().chain([notes.join("; ")]).collect()
     };
     let shown = table(
@@ -136,7 +141,12 @@ fn answer_text(answer: &VerifyResponse) -> String {
     let token: String = token.map(|token| format!("\n{}", localize(m::VerifyToken { token }))).collect();
     let is_canceled = answer.resolution.as_ref().is_some_and(|how| how.cancelled);
     let canceled = standing::after_canceled_id(is_canceled, answer.living_required);
-    format!("{shown}\n{}{standing}{canceled}{token}", tr(all))
+    let disputed = answer
+        .verdicts
+        .iter()
+        .any(|v| v.under_review)
+        .then(|| format!("\n{}", tr(m::VERIFY_UNDER_REVIEW_NOTICE)));
+    format!("{shown}\n{}{standing}{canceled}{}{token}", tr(all), disputed.unwrap_or_default())
 }
 
 /// Explains how a claim was compared.

@@ -114,6 +114,7 @@ macro_rules! function {
 mod access;
 mod audit;
 mod cluster;
+mod communes;
 mod connect_failure;
 mod consent;
 mod credentials;
@@ -126,6 +127,7 @@ mod persons;
 mod policy;
 mod receipt;
 mod retry;
+mod send;
 mod session;
 mod statistics;
 #[cfg(test)]

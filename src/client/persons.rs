@@ -86,7 +86,14 @@ calls! {
     /// The error that the write would return now, or `CLUSTER_STATE` below cluster version 4. Nothing is written, even if the
     /// outcome is unknown.
     write check_write(write: Write) -> CheckWriteResponse =
-        check_write(CheckWriteRequest { write: Some(write) });
+        check_write(CheckWriteRequest { write: Some(write), preview: false });
+
+    /// Like [`Client::check_write`], but also returns the records before and after the write, if the agency may read them.
+    ///
+    /// # Errors
+    /// As [`Client::check_write`].
+    write preview_write(write: Write) -> CheckWriteResponse =
+        check_write(CheckWriteRequest { write: Some(write), preview: true });
 }
 
 calls! {

@@ -79,6 +79,7 @@ struct Console {
     office: Mutex<String>,
     visits: pages::Visits,
     list_job: pages::JobSlot,
+    journal: pages::Journal,
 }
 
 impl Console {
@@ -94,6 +95,7 @@ impl Console {
             office: Mutex::new(office),
             visits: pages::Visits::default(),
             list_job: pages::JobSlot::default(),
+            journal: pages::Journal::default(),
         }
     }
 }
@@ -140,7 +142,7 @@ impl Roles {
     fn first_page(self) -> Tab {
         match self {
             Self { operator: true, .. } => pages::OVERVIEW,
-            Self { agency: true, .. } => pages::REGISTER,
+            Self { agency: true, .. } => pages::DESK,
             Self { auditor: true, .. } => pages::ACCESSES,
             _ => pages::POPULATION,
         }
@@ -227,8 +229,8 @@ mod tests {
         for (roles, path) in [
             (roles(true, true, true), "/"),
             (roles(false, true, false), "/"),
-            (roles(true, false, false), "/register"),
-            (roles(true, false, true), "/register"),
+            (roles(true, false, false), "/desk"),
+            (roles(true, false, true), "/desk"),
             (roles(false, false, true), "/accesses"),
         ] {
             assert_eq!(roles.first_page().path, path, "{roles:?}");

@@ -46,6 +46,8 @@
 //! | | The number of a birth or marriage certificate is unique only for its issuer, and both spouses may hold one certificate. |
 //! | | A deactivated person's death can be recorded, and their documents suspended or revoked. |
 //! | | The audit record of a write has its direction. |
+//! | | An agency can be limited to communes. Residents are indexed by their commune. |
+//! | | There are change requests. A policy can require approval, and can be limited to officers with certain roles. |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
@@ -97,12 +99,17 @@ pub const STANDING: u32 = 4;
 pub const FACTS: u32 = 5;
 
 /// Operations added after the first release, each with the cluster version that introduced it.
-const NEW_OPERATIONS: [(Operation, u32); 5] = [
+const NEW_OPERATIONS: [(Operation, u32); 10] = [
     (Operation::Statistics, CHANGES),
     (Operation::DiscloseAccesses, CHANGES),
     (Operation::Token, MARRIAGE_DAYS),
     (Operation::Protect, STANDING),
     (Operation::SeeProtected, STANDING),
+    (Operation::Report, FACTS),
+    (Operation::Review, FACTS),
+    (Operation::Approve, FACTS),
+    (Operation::ListResidents, FACTS),
+    (Operation::Annulment, FACTS),
 ];
 
 /// Maximum confirmed plausibility warnings that builds before [`STANDING`] accept in a request context.
@@ -128,7 +135,9 @@ pub fn added(level: u32) -> &'static str {
         STANDING => {
             "policies that require a living person, replacement of documents, statelessness, dates of moves"
         }
-        FACTS => "life events as dated facts, in any order, each of which can be annulled",
+        FACTS => {
+            "life events as dated facts, in any order, each of which can be annulled; communes and change requests"
+        }
         _ => "",
     }
 }
@@ -142,6 +151,7 @@ pub fn needed(command: &Command) -> u32 {
             command.writes().iter().map(of_write).max().unwrap_or_default()
         }
         Some(Op::CheckWrite(_) | Op::CountReads(_)) => STANDING,
+        Some(Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_) | Op::IndexResidents(_)) => FACTS,
         Some(Op::LiftGuesses(asked)) if asked.period.is_some() => STANDING,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),
         Some(Op::GrantConsent(grant)) => of_key(grant.key.as_ref()),
@@ -238,7 +248,8 @@ fn credentials_in(write: &Write) -> &[Credential] {
 }
 
 fn of_agency(agency: &Agency) -> u32 {
-    needed_if(!agency.gateways.is_empty(), STANDING)
+    let is_new = !agency.communes.is_empty() || agency.open_requests > 0;
+    needed_if(!agency.gateways.is_empty(), STANDING).max(needed_if(is_new, FACTS))
 }
 
 /// An older build would reject the policy or drop a restriction, and in cluster versions 0 and 1 every node decides.
@@ -249,7 +260,11 @@ fn of_policy(policy: &AccessPolicy) -> u32 {
     let papers = policy.papers.iter().copied().map(of_credential_type);
     let is_strict =
         policy.require_living || policy.require_case || super::policy::officers::requires_officer(policy);
-    let rest = [needed_if(policy.withheld_days > 0, CHANGES), needed_if(is_strict, STANDING)];
+    let rest = [
+        needed_if(policy.withheld_days > 0, CHANGES),
+        needed_if(is_strict, STANDING),
+        needed_if(!policy.require_approval.is_empty() || !policy.roles.is_empty(), FACTS),
+    ];
     policy.operations().map(of_operation).chain(papers).chain(rest).max().unwrap_or_default()
 }
 

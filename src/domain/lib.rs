@@ -58,6 +58,7 @@
 //! | [`access`] | reduces a record to the fields that a caller requests or that a government service needs |
 //! | [`policy`] | access control: which agency may read and change which fields |
 //! | [`protection`] | hides the whereabouts or the past of people at risk |
+//! | [`requests`] | change requests: who reviews them, and what each caller sees |
 //! | [`feed`] | change feeds for agencies |
 //! | [`fields`] | sets of fields, for partial reads |
 //! | [`statistics`] | counts of people and events that reveal no individual |
@@ -92,6 +93,8 @@ pub mod other_rules;
 pub mod policy;
 pub mod population;
 pub mod protection;
+#[doc(hidden)]
+pub mod requests;
 pub mod statistics;
 pub mod text;
 pub mod units;

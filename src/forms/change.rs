@@ -1,12 +1,11 @@
 //! The write that a console form or a `dancu event` subcommand produces. It is either a life event, such as a birth, or another
 //! change that clerks make: merging two records, issuing a personal id, or replacing contact details.
 
-use dancu_client::{Client, ClientError};
+use dancu_client::ClientError;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    AssignPersonalId, ErrorReason, Event, MergePersons, NewPersonalId, PatchPerson, Person, PersonKey,
-    RequestContext, Write, WriteResponse,
+    AssignPersonalId, ErrorReason, Event, MergePersons, NewPersonalId, PatchPerson, Person, PersonKey, Write,
 };
 use dancu_ui::json::{Fields as _, normalise};
 use dancu_ui::language::{localize, tr};
@@ -83,26 +82,6 @@ impl Change {
         Write { write: Some(kind) }
     }
 
-    /// Sends the change, using the API method for its kind.
-    ///
-    /// # Errors
-    /// As the methods of [`Client`].
-    pub async fn send(&self, client: &Client, context: RequestContext) -> Result<WriteResponse, ClientError> {
-        match self {
-            Self::Merge { survivor, duplicate } => {
-                client.merge(context, survivor.clone(), duplicate.clone()).await
-            }
-            Self::Number { person, place_code } => {
-                client.generate_uin(context, person.clone(), place_code.clone()).await
-            }
-            Self::Event(_) => client.commit_event(context, self.event()).await,
-            Self::Contacts { person, phone_numbers, email_addresses } => {
-                let patch = contacts(person, phone_numbers.as_deref(), email_addresses.as_deref());
-                client.patch(context, patch).await
-            }
-        }
-    }
-
     /// Returns the event. For other kinds of change, returns an empty event, which the registry rejects.
     fn event(&self) -> Event {
         match self {
@@ -136,7 +115,7 @@ impl Change {
     }
 }
 
-/// Whether an error of [`Client::check_write`] means that the rules were not applied, because the cluster is too old or did not
+/// Whether an error of [`dancu_client::Client::check_write`] means that the rules were not applied, because the cluster is too old or did not
 /// respond. Any other error is what the write itself would get.
 pub fn cannot_check(error: &ClientError) -> bool {
     use ErrorReason as R;

@@ -8,7 +8,7 @@ use super::change::Change;
 use super::groups::layout;
 use super::kind::{Kind, Part, Rule, Values};
 use super::kinds::KINDS;
-use super::values::Input;
+use super::values::{COMMUNE, Input};
 use crate::m;
 
 /// A field of a form.
@@ -57,6 +57,9 @@ impl Stated<'_> {
         let date = self.value.as_str().filter(|_| self.field.input == Input::Date);
         if let Some(date) = date.and_then(|text| text.parse().ok()) {
             return words::date(date);
+        }
+        if let Some(commune) = self.value.get(COMMUNE) {
+            return words::line("birth_registration_place", commune);
         }
         words::line(self.path.rsplit('.').next().unwrap_or_default(), &self.value)
     }

@@ -8,7 +8,7 @@ use dancu_ui::language::{Message, Text};
 use serde_json::{Value, json};
 
 use super::change::Change;
-use super::values::As;
+use super::values::{As, COMMUNE};
 use crate::m;
 
 /// The definition of one kind of life event or other change of records.
@@ -115,7 +115,13 @@ impl Kind {
                 "relative" if part.name == "other" && count("one") == 0 => format!("{}.person", self.place),
                 path => format!("{}.{}", self.place, path.replace("[]", &format!("[{row}]"))),
             };
-            *FieldPath::new(&path).slot(&mut change) = value.clone();
+            let mut value = value.clone();
+            let commune = value.as_object_mut().and_then(|members| members.remove(COMMUNE));
+            if let Some(commune) = commune.filter(|_| self.name == "birth") {
+                *FieldPath::new(&format!("{}.child.birth_registration_place", self.place))
+                    .slot(&mut change) = commune;
+            }
+            *FieldPath::new(&path).slot(&mut change) = value;
         }
         for (field, value) in self.implied(count("temporary") > 0) {
             *FieldPath::new(&format!("{}.{field}", self.place)).slot(&mut change) = value;

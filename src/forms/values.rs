@@ -9,7 +9,9 @@ use clap::{Arg, Command, ValueEnum};
 use dancu_domain::{card, units};
 use dancu_lists::import::{address, is_called, typed};
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{FactKind, Gender, HouseholdRole, PersonKey, ResidenceKind, UnitEdition};
+use dancu_proto::registry::{
+    Address, FactKind, Gender, HouseholdRole, PersonKey, ResidenceKind, UnitEdition,
+};
 use dancu_ui::json;
 use dancu_ui::language::{Message, localize};
 use serde_json::{Value, json};
@@ -69,7 +71,14 @@ pub const FLAG: As = of(Input::Flag, "", |_| Ok(json!(true)));
 pub const PERSON: As = of(Input::Person, "PERSON", person);
 /// An identifier of a second person.
 pub const OTHER: As = of(Input::Person, "OTHER", person);
-pub const DATE: As = of(Input::Date, "DATE", |text| typed("birth_date", text));
+pub const DATE: As = of(Input::Date, "DATE", |text| {
+    // The QR code of a card has dates such as 20122026.
+    let is_compact = text.len() == 8 && text.bytes().all(|byte| byte.is_ascii_digit());
+    typed("birth_date", text).or_else(|why| match is_compact {
+        true => typed("birth_date", &format!("{}/{}/{}", &text[..2], &text[2..4], &text[4..])),
+        false => Err(why),
+    })
+});
 /// A full name.
 pub const NAME: As = of(Input::Text, "NAME", |text| typed("birth_name", &capitalize(text)));
 /// The name of a person who has no record.
@@ -90,9 +99,17 @@ pub const NATIONALITY: As = of(Input::Text, "NATIONALITY", |text| {
 /// The number of a document.
 pub const DOCUMENT: As = of(Input::Text, "DOCUMENT", |text| Ok(json!({ "document": text })));
 /// The code of a place of birth registration.
-pub const PLACE: As = of(Input::Text, "PLACE", |text| Ok(json!(place_code(text)?)));
-/// Like [`PLACE`], but wrapped in a request for a new personal id.
-pub const NEW_ID: As = of(Input::Text, "PLACE", |text| Ok(json!({ "place_code": place_code(text)? })));
+pub const PLACE: As = of(Input::Text, "PLACE", |text| Ok(json!(place(text)?.0)));
+/// Like [`PLACE`], but wrapped in a request for a new personal id. A commune is kept under [`COMMUNE`].
+pub const NEW_ID: As = of(Input::Text, "PLACE", |text| {
+    Ok(match place(text)? {
+        (code, None) => json!({ "place_code": code }),
+        (code, Some(commune)) => json!({ "place_code": code, COMMUNE: commune }),
+    })
+});
+
+/// The member of a [`NEW_ID`] that is not part of the request for the id.
+pub(crate) const COMMUNE: &str = "commune";
 /// A personal id, which may have been canceled.
 pub const NUMBER: As = of(Input::Text, "NUMBER", |text| match text.parse() {
     Ok(PersonKey { key: Some(Key::PersonalId(number)) }) => Ok(json!(number)),
@@ -157,14 +174,35 @@ fn check_enum<T: serde::de::DeserializeOwned>(
     json::read_value::<T>(&word).map(|_| word).map_err(|_| expected.into())
 }
 
-/// Parses a place of birth registration: either a 3-digit code or the name of a province before July 2025.
-fn place_code(text: &str) -> Result<String, Message> {
+/// Parses a place of birth registration: a 3-digit code, the name of a province before July 2025, or a commune. Returns the code for a
+/// personal id, which is that of the former province, and the commune if there is one.
+fn place(text: &str) -> Result<(String, Option<Address>), Message> {
     if text.len() == 3 && text.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Ok(text.to_owned());
+        return Ok((text.to_owned(), None));
     }
-    let is_province = |unit: &&units::Unit| {
-        unit.edition == UnitEdition::V63 && unit.code.len() == 2 && is_called(unit.name, text)
-    };
-    let province = units::all().iter().find(is_province);
-    province.map(|unit| format!("0{}", unit.code)).ok_or_else(|| m::VALUE_INVALID_PLACE.into())
+    let is_province = |unit: &&units::Unit| unit.edition == UnitEdition::V63 && unit.code.len() == 2;
+    if let Some(province) = units::all().iter().filter(is_province).find(|unit| is_called(unit.name, text)) {
+        return Ok((format!("0{}", province.code), None));
+    }
+    let commune = unit_address(text)
+        .map_err(|why| if text.contains(',') { why } else { m::VALUE_INVALID_PLACE.into() })?;
+    let province = units::Territory::of(Some(&commune)).province(UnitEdition::V63);
+    let province = province.filter(|unit| is_province(unit) && !units::communes_of(&commune).is_empty());
+    Ok((format!("0{}", province.ok_or(m::VALUE_INVALID_PLACE)?.code), Some(commune)))
+}
+
+/// Parses an address. Five digits are the code of a commune of today.
+fn unit_address(text: &str) -> Result<Address, Message> {
+    let commune = units::commune(text.trim()).map(|commune| format!("{}@v34", commune.code));
+    address(commune.as_deref().unwrap_or(text))
+}
+
+/// Parses a commune of today: its code, or its name and province.
+///
+/// # Errors
+/// If the text names no commune, or several.
+pub fn commune(text: &str) -> Result<&'static units::Unit, Message> {
+    let address = unit_address(text)?;
+    let commune = units::commune(&address.unit_code).filter(|_| address.unit_edition() == UnitEdition::V34);
+    commune.ok_or_else(|| m::VALUE_INVALID_COMMUNE.into())
 }

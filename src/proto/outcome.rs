@@ -12,11 +12,13 @@ use crate::store::command::Op;
 use crate::store::{Command, Reply, reply};
 
 impl Command {
-    /// The writes that the command makes or checks; empty for other kinds of command.
+    /// The writes that the command makes, checks or proposes; empty for other kinds of command.
     pub fn writes(&self) -> &[Write] {
         match &self.op {
             Some(Op::Write(write) | Op::CheckWrite(write)) => slice::from_ref(write),
             Some(Op::WriteSet(set)) => &set.writes,
+            Some(Op::SubmitChangeRequest(asked)) => asked.write.as_slice(),
+            Some(Op::DecideChangeRequest(asked)) => asked.write.as_slice(),
             _ => &[],
         }
     }
@@ -26,6 +28,8 @@ impl Command {
         match &mut self.op {
             Some(Op::Write(write) | Op::CheckWrite(write)) => slice::from_mut(write),
             Some(Op::WriteSet(set)) => &mut set.writes,
+            Some(Op::SubmitChangeRequest(asked)) => asked.write.as_mut_slice(),
+            Some(Op::DecideChangeRequest(asked)) => asked.write.as_mut_slice(),
             _ => &mut [],
         }
     }
@@ -37,6 +41,7 @@ impl Reply {
         match &self.reply {
             Some(reply::Reply::Write(outcome)) => slice::from_ref(outcome),
             Some(reply::Reply::WriteSet(set)) => &set.outcomes,
+            Some(reply::Reply::Checked(checked)) => checked.outcome.as_slice(),
             _ => &[],
         }
     }
@@ -46,6 +51,7 @@ impl Reply {
         match &mut self.reply {
             Some(reply::Reply::Write(outcome)) => slice::from_mut(outcome),
             Some(reply::Reply::WriteSet(set)) => &mut set.outcomes,
+            Some(reply::Reply::Checked(checked)) => checked.outcome.as_mut_slice(),
             _ => &mut [],
         }
     }

@@ -11,7 +11,7 @@ use std::process::ExitCode;
 
 use dancu_domain::date;
 use dancu_proto::registry::{
-    Consistency, GuessBudget, KeyResolution, PartialDate, ResponseMeta, Standing, WriteResponse,
+    Consistency, GuessBudget, KeyResolution, PartialDate, ResponseMeta, Standing, WriteResponse, Written,
 };
 use serde_json::{Value, json};
 
@@ -141,27 +141,23 @@ pub fn verified(
 /// As [`Output::answer`].
 pub fn written(output: &Output, answer: WriteResponse) -> Result<ExitCode, Failure> {
     let written = answer.written.unwrap_or_default();
-    print(
-        output,
-        answer.meta,
-        "",
-        || json::whole(&written),
-        || {
-            let outcome = tr(if written.changed { m::ANSWER_WRITTEN } else { m::ANSWER_UNCHANGED });
-            let (uid, revision) = (written.person_uid, written.record_revision);
-            let mut text = localize(m::AnswerWriteResult { outcome, uid, revision });
-            if !written.new_personal_id.is_empty() {
-                text +=
-                    &format!("\n{}", localize(m::AnswerNewPersonalId { number: &written.new_personal_id }));
-            }
-            if !written.others.is_empty() {
-                let others: Vec<_> = written.others.iter().map(u64::to_string).collect();
-                text += &format!("\n{}", localize(m::AnswerOthersChanged { uids: others.join(", ") }));
-            }
-            for doubt in written.unusual() {
-                text += &format!("\n{}", localize(m::AnswerPleaseCheck { warning: words::doubt(doubt) }));
-            }
-            text
-        },
-    )
+    print(output, answer.meta, "", || json::whole(&written), || written_text(&written))
+}
+
+/// Describes the result of a write.
+pub fn written_text(written: &Written) -> String {
+    let outcome = tr(if written.changed { m::ANSWER_WRITTEN } else { m::ANSWER_UNCHANGED });
+    let (uid, revision) = (written.person_uid, written.record_revision);
+    let mut text = localize(m::AnswerWriteResult { outcome, uid, revision });
+    if !written.new_personal_id.is_empty() {
+        text += &format!("\n{}", localize(m::AnswerNewPersonalId { number: &written.new_personal_id }));
+    }
+    if !written.others.is_empty() {
+        let others: Vec<_> = written.others.iter().map(u64::to_string).collect();
+        text += &format!("\n{}", localize(m::AnswerOthersChanged { uids: others.join(", ") }));
+    }
+    for doubt in written.unusual() {
+        text += &format!("\n{}", localize(m::AnswerPleaseCheck { warning: words::doubt(doubt) }));
+    }
+    text
 }

@@ -24,6 +24,8 @@ pub enum Column {
     Month,
     /// The province.
     Province,
+    /// The commune.
+    Commune,
     /// The province of origin of a move.
     From,
     /// The gender.
@@ -37,11 +39,13 @@ pub enum Column {
 impl Column {
     /// Returns the columns for these groupings, in the order by which the rows are sorted.
     pub fn of(by: &[StatisticsGroup], events: bool) -> Vec<Self> {
-        let provinces = by.contains(&StatisticsGroup::Province);
+        let communes = by.contains(&StatisticsGroup::Commune);
+        let provinces = communes || by.contains(&StatisticsGroup::Province);
         let all = [
             (Self::Event, events),
             (Self::Month, by.contains(&StatisticsGroup::Month)),
             (Self::Province, provinces),
+            (Self::Commune, communes),
             (Self::From, provinces && events),
             (Self::Gender, by.contains(&StatisticsGroup::Gender)),
             (Self::Age, by.contains(&StatisticsGroup::Age)),
@@ -56,6 +60,7 @@ impl Column {
             Self::Event => "event",
             Self::Month => "month",
             Self::Province => "province",
+            Self::Commune => "commune",
             Self::From => "from_province",
             Self::Gender => "gender",
             Self::Age | Self::YearOfAge => "age",
@@ -74,6 +79,7 @@ impl Column {
             Self::Event => word(count.event()).to_owned(),
             Self::Month => count.month.map(|month| month.to_string()).unwrap_or_default(),
             Self::Province => province(count.province.as_ref()),
+            Self::Commune => province(count.commune.as_ref()),
             Self::From => province(count.from_province.as_ref()),
             Self::Gender => word(count.gender()).to_owned(),
             Self::Age => age_group(count.age_from),
@@ -130,6 +136,7 @@ impl Figures {
             for column in &self.columns {
                 let value = match column {
                     Column::Province => json!(count.province.as_ref().map(whole)),
+                    Column::Commune => json!(count.commune.as_ref().map(whole)),
                     Column::From => json!(count.from_province.as_ref().map(whole)),
                     Column::Age | Column::YearOfAge => json!(count.age_from),
                     _ => json!(column.value(count)),
@@ -163,7 +170,8 @@ impl Figures {
     }
 
     fn records(&self) -> Vec<Vec<String>> {
-        let is_province = |column: &Column| matches!(column, Column::Province | Column::From);
+        let is_province =
+            |column: &Column| matches!(column, Column::Province | Column::Commune | Column::From);
         let names = |column: &Column| {
             let name = column.key();
             if !is_province(column) {
@@ -174,6 +182,7 @@ impl Figures {
         let values = |column: &Column, count: &StatisticsCount| {
             let of = match column {
                 Column::Province => &count.province,
+                Column::Commune => &count.commune,
                 Column::From => &count.from_province,
                 Column::Age | Column::YearOfAge => return vec![count.age_from.to_string()],
                 _ => return vec![column.value(count)],

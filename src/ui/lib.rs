@@ -21,6 +21,7 @@ pub mod output;
 pub mod policy;
 pub mod protection;
 pub mod readiness;
+pub mod requests;
 pub mod signal;
 pub mod standing;
 pub mod time;

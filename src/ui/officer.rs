@@ -7,7 +7,18 @@ use crate::m;
 
 /// The officer, followed by "(proven)" or "(stated)". Empty if the call had none. A stated officer is marked too, because a caller
 /// could otherwise type the other mark. For the same reason, it is quoted unless it looks like a name or a staff ID.
+/// For a write that a change request led to, the label also names the request and the proposer.
 pub fn label(context: &RequestContext) -> String {
+    let Some(proposal) = &context.proposal else { return own_label(context) };
+    let (officer, id) = (own_label(context), &proposal.change_request_id);
+    if proposal.agency_id.is_empty() {
+        return localize(m::OfficerAnswering { officer, id }).trim_start().to_owned();
+    }
+    let proposer = format!("{} {} {}", proposal.agency_id, proposal.officer_id, proposal.officer_name);
+    localize(m::OfficerApproving { officer, id, proposer: proposer.trim_end() })
+}
+
+fn own_label(context: &RequestContext) -> String {
     let RequestContext { officer_id, officer_name, officer_proven, .. } = context;
     match (officer_id.is_empty(), officer_proven) {
         (true, _) => String::new(),

@@ -65,12 +65,13 @@ def extract(page):
     page.fill("#office-0", "UBND phường Hoàn Kiếm")
     page.get_by_label("Extract of marriage data").check()
     press(page, "Issue the extract")
-    inspect(page, "extract", "Receipt 2, code 1")
+    inspect(page, "extract", "UBND phường Hoàn Kiếm")
     page.pdf(path=FOLDER / "extract.pdf", format="A4")
     press(page, "Back to the record")
 
 
 def divorce(page):
+    page.get_by_text("Other events").click()
     press(page, "Record a divorce")
     press(page, "Check")
     expect(page.locator(".summary")).to_be_focused()

@@ -13,18 +13,20 @@ use dancu::proto::registry::event::Event as Life;
 use dancu::proto::registry::write::Write as Kind;
 use dancu::proto::registry::{
     AccessPolicy, Agency, AssignPersonalId, Attribute, AttributeVerdict, BatchReadPersonsRequest,
-    BatchVerifyRequest, CancelPersonalId, CancelUinRequest, CheckConsentRequest, CheckWriteRequest, Claim,
-    CommitBatchRequest, CommitEventRequest, ConsentRecord, CountEventsRequest, CountPopulationRequest,
-    CreatePerson, CreatePersonRequest, Credential, CredentialKey, CredentialStatusRequest, CredentialType,
-    Death, DiscloseAccessesRequest, EidLevel, Event, FindPersonsRequest, FollowRequest, GenerateUinRequest,
-    GrantConsentRequest, ImportRequest, IssueCredentialRequest, LegalBasis, ListConsentsRequest,
-    LockEidRequest, MatchStrength, MergePersons, MergePersonsRequest, NewPersonalId, Operation, PartialDate,
-    PatchPerson, PatchPersonRequest, Person, PersonField, PersonStatus, ReadAttributeSetRequest,
-    ReadCredentialsRequest, ReadEidRequest, ReadHouseholdRequest, ReadOptions, ReadPersonAttributesRequest,
-    ReadPersonHistoryRequest, ReadPersonRequest, RequestContext, ResolveIdentifierRequest,
-    SetEidLevelRequest, SetPersonStatus, SetPersonStatusRequest, SetProtection, SetProtectionRequest,
-    StreamedWrite, Subject, SuspendAgencyRequest, UnlockEidRequest, UpdateCredentialRequest, UpdatePerson,
-    UpdatePersonRequest, Verdict, VerifyCredentialRequest, VerifyHouseholdRequest,
+    BatchVerifyRequest, CancelPersonalId, CancelUinRequest, ChangeRequestAction, CheckConsentRequest,
+    CheckWriteRequest, Claim, CommitBatchRequest, CommitEventRequest, ConsentRecord, CountEventsRequest,
+    CountPopulationRequest, CreatePerson, CreatePersonRequest, Credential, CredentialKey,
+    CredentialStatusRequest, CredentialType, Death, DecideChangeRequestRequest, DiscloseAccessesRequest,
+    EidLevel, Event, FindPersonsRequest, FollowRequest, GenerateUinRequest, GetChangeRequestRequest,
+    GrantConsentRequest, ImportRequest, IssueCredentialRequest, LegalBasis, ListChangeRequestsRequest,
+    ListConsentsRequest, ListResidentsRequest, LockEidRequest, MatchStrength, MergePersons,
+    MergePersonsRequest, NewPersonalId, Operation, PartialDate, PatchPerson, PatchPersonRequest, Person,
+    PersonField, PersonStatus, ReadAttributeSetRequest, ReadCredentialsRequest, ReadEidRequest,
+    ReadHouseholdRequest, ReadOptions, ReadPersonAttributesRequest, ReadPersonHistoryRequest,
+    ReadPersonRequest, RequestContext, ResolveIdentifierRequest, SetEidLevelRequest, SetPersonStatus,
+    SetPersonStatusRequest, SetProtection, SetProtectionRequest, StreamedWrite, Subject,
+    SubmitChangeRequestRequest, SuspendAgencyRequest, UnlockEidRequest, UpdateCredentialRequest,
+    UpdatePerson, UpdatePersonRequest, Verdict, VerifyCredentialRequest, VerifyHouseholdRequest,
     VerifyIdentifierLinkRequest, VerifyPermission, VerifyRequest, VerifyStreamRequest,
     WithdrawConsentRequest, Write, WriteStreamRequest,
 };
@@ -124,7 +126,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
         ("PopulationRegistry/PatchPerson", PatchPersonRequest { context: context(), patch: Some(patch()) }.encode_to_vec().into()),
         ("PopulationRegistry/WriteStream", WriteStreamRequest { writes: vec![StreamedWrite { context: context(), write: batch().writes.pop(), ..Default::default() }] }.encode_to_vec().into()),
         ("PopulationRegistry/CommitBatch", batch().encode_to_vec().into()),
-        ("PopulationRegistry/CheckWrite", CheckWriteRequest { context: context(), write: batch().writes.pop() }.encode_to_vec().into()),
+        ("PopulationRegistry/CheckWrite", CheckWriteRequest { context: context(), write: batch().writes.pop(), preview: true }.encode_to_vec().into()),
         ("PopulationRegistry/CommitEvent", CommitEventRequest { context: context(), event: Some(death()) }.encode_to_vec().into()),
         ("PopulationRegistry/Import", ImportRequest { context: context(), chunk: 1, persons: vec![citizen(901)] }.encode_to_vec().into()),
         ("PopulationRegistry/SetPersonStatus", SetPersonStatusRequest { context: context(), set: Some(SetPersonStatus { key: key(), status: PersonStatus::Active.into() }) }.encode_to_vec().into()),
@@ -166,6 +168,18 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
         ("Statistics/CountEvents", CountEventsRequest { context: context(), from: Some(PartialDate { day: 0, ..TODAY }), ..CountEventsRequest::default() }.encode_to_vec().into()),
         ("Audit/DiscloseAccesses", DiscloseAccessesRequest { context: context(), key: key(), ..DiscloseAccessesRequest::default() }.encode_to_vec().into()),
         ("Consent/List", ListConsentsRequest { context: context(), key: key() }.encode_to_vec().into()),
+    ].into_iter().chain(messages_of_communes(uid, &context().unwrap())).collect()
+}
+
+#[rustfmt::skip]
+fn messages_of_communes(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
+    let (context, key) = (|| Some(context.clone()), || Some(api::by_uid(uid)));
+    vec![
+        ("Residents/ListResidents", ListResidentsRequest { context: context(), commune_code: "00004".to_owned(), ..Default::default() }.encode_to_vec().into()),
+        ("ChangeRequests/SubmitChangeRequest", SubmitChangeRequestRequest { context: context(), key: key(), fields: vec![PersonField::BirthName.into()], evidence: "a passport".to_owned(), write: None }.encode_to_vec().into()),
+        ("ChangeRequests/DecideChangeRequest", DecideChangeRequestRequest { context: context(), id: "1".to_owned(), action: ChangeRequestAction::Accept.into(), ..Default::default() }.encode_to_vec().into()),
+        ("ChangeRequests/GetChangeRequest", GetChangeRequestRequest { context: context(), id: "1".to_owned() }.encode_to_vec().into()),
+        ("ChangeRequests/ListChangeRequests", ListChangeRequestsRequest { context: context(), ..Default::default() }.encode_to_vec().into()),
     ]
 }
 
@@ -190,7 +204,16 @@ fn may_end_with(kind: &Licence, method: &str) -> &'static [&'static str] {
         // Feeds are created by operators, and there is none.
         _ if method == "ChangeFeed/Follow" => &["FEED_UNKNOWN"],
         // "*" does not include them.
-        "everything" if matches!(method, "Audit/DiscloseAccesses" | "PopulationRegistry/SetProtection") => {
+        "everything"
+            if matches!(
+                method,
+                "Audit/DiscloseAccesses"
+                    | "PopulationRegistry/SetProtection"
+                    | "Residents/ListResidents"
+                    | "ChangeRequests/SubmitChangeRequest"
+                    | "ChangeRequests/ListChangeRequests"
+            ) =>
+        {
             &["OPERATION_NOT_PERMITTED"]
         }
         "everything" => &[],
@@ -211,6 +234,9 @@ fn may_end_with(kind: &Licence, method: &str) -> &'static [&'static str] {
         }
         // An agency may ask for its own consents, and there is none.
         _ if matches!(method, "Consent/Check" | "Consent/Withdraw") => &["CONSENT_UNKNOWN"],
+        _ if matches!(method, "ChangeRequests/GetChangeRequest" | "ChangeRequests/DecideChangeRequest") => {
+            &["CHANGE_REQUEST_UNKNOWN"]
+        }
         _ => &["ATTRIBUTE_NOT_PERMITTED", "OPERATION_NOT_PERMITTED"],
     }
 }

@@ -9,6 +9,8 @@ use dancu_harness::dev::Dev;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+const SAMPLE_POLICIES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster/policy.toml");
+
 fn entries(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
@@ -44,6 +46,16 @@ impl Desk {
     /// Runs a command that must succeed, and returns its JSON output.
     fn run(&self, arguments: &[&str]) -> Value {
         json(&mut dancu([&["--json"], arguments, &["-e", &self.dev.address(0)]].concat()), 0)
+    }
+
+    /// Issues a certificate, and starts a console with it.
+    fn console_of(&self, holder: &[&str], options: &str) -> Browser {
+        let certificates = self.dev.folder("tls").ancestors().nth(2).unwrap().to_str().unwrap().to_owned();
+        let issued = json(dancu(["--json", "certs", "issue", "--folder", &certificates]).args(holder), 0);
+        let tls = issued["tls"].as_str().unwrap();
+        Browser::of(
+            dancu(["--json", "console", "--tls", tls, "-e", &self.dev.address(0)]).args(options.split(' ')),
+        )
     }
 
     /// Creates a person, and returns the key.
@@ -157,7 +169,7 @@ fn console_extract_can_be_verified() {
     for (number, given) in [(1, "Hoa"), (2, "Minh")] {
         let download = desk.browser.page(&url.replace('?', &format!("/receipt/{number}?")), "en");
         let (_, receipt) = download.split_once("\r\n\r\n").unwrap();
-        assert!(paper.contains(receipt.trim()) && paper.contains(&format!("Nguyễn {given}")), "{paper}");
+        assert!(paper.contains(&format!("Nguyễn {given}")), "{paper}");
         let file = desk.folder.path().join("receipt.txt");
         std::fs::write(&file, receipt).unwrap();
         let verified = desk.run(&["receipt", "verify", file.to_str().unwrap()]);
@@ -166,7 +178,18 @@ fn console_extract_can_be_verified() {
             paper.contains(&format!("reference {}/{})", audit["node_id"], audit["position"])),
             "{verified}"
         );
-        assert!(desk.browser.page(&url, "vi").contains(receipt.trim()), "a reload issues nothing new");
+    }
+
+    let [_, code] = paper.split("data-code=\"").collect::<Vec<_>>()[..] else { panic!("one code: {paper}") };
+    let code = code.split('"').next().unwrap();
+    assert!(desk.browser.page(&url, "vi").contains(code), "a reload issues nothing new");
+    let check = |code: &str| desk.browser.post("/register/check", &entries(&[("code", code)]));
+    let checked = check(code);
+    assert!(["The register signed", "Hoa", "Minh"].iter().all(|part| checked.contains(part)), "{checked}");
+    for at in (10..code.len() - 10).step_by(97) {
+        let other = if &code[at..=at] == "0" { "1" } else { "0" };
+        let checked = check(&[&code[..at], other, &code[at + 1..]].concat());
+        assert!(!checked.contains("The register signed"), "digit {at}: {checked}");
     }
 
     desk.run(&["event", "death", "--id", &hoa]);
@@ -210,22 +233,59 @@ fn console_shows_the_permitted_part_of_a_record() {
         "permanent_residence": { "unit_code": "24", "unit_edition": "v34" }, "phone_numbers": ["0901234567"],
     });
     let key = format!("uid={}", desk.run(&["person", "create", &person.to_string()])["person_uid"]);
-    let policies = desk.folder.path().join("policy.toml");
-    std::fs::write(&policies, include_str!("../../cluster/policy.toml")).unwrap();
-    desk.run(&["policy", "apply", policies.to_str().unwrap()]);
-    let certificates = desk.dev.folder("tls").ancestors().nth(2).unwrap().to_str().unwrap().to_owned();
+    desk.run(&["policy", "apply", SAMPLE_POLICIES]);
     for (agency, context, shows_phone) in [
         ("G01.24", "--purpose residence --basis law", true),
         ("G12.01", "--purpose tax-code --basis law --in-procedure 1.001612", false),
     ] {
-        let mut issue = dancu(["certs", "issue", "--folder", &certificates, "agency", agency]);
-        assert!(issue.output().unwrap().status.success());
-        let tls = format!("{certificates}/clients/agency-{agency}");
-        let mut console =
-            dancu(["--json", "console", "--officer", "CB01", "--tls", &tls, "-e", &desk.dev.address(0)]);
-        let browser = Browser::of(console.args(context.split(' ')));
+        let browser = desk.console_of(&["agency", agency], &format!("--officer CB01 {context}"));
         let page = browser.post("/register/person", &entries(&[("key", &key)]));
         assert!(page.contains("Nguyễn Thoa") && page.contains("Not shown"), "{agency}: {page}");
         assert_eq!(page.contains("0901234567"), shows_phone, "{agency}: {page}");
     }
+}
+
+#[test]
+fn console_desk_takes_a_report_to_its_approval() {
+    const REQUEST: &str = "/desk/request";
+    let desk = Desk::open(0);
+    let hoa = desk.person("Hoa", "female", "1990-05-17");
+    desk.run(&["event", "move", "--id", &hoa, "--to", "phường Hoàn Kiếm, Hà Nội"]);
+    desk.run(&["policy", "apply", SAMPLE_POLICIES]);
+    let [clerk, chief] = [("17", "clerk"), ("1", "chief")].map(|(id, role)| {
+        desk.console_of(&["officer", "UBND.00070", id, "--role", role], "--purpose civil-status --basis law")
+    });
+    let shows = |page: &str, parts: &[&str]| {
+        assert!(parts.iter().all(|part| page.contains(part)), "{parts:?}: {page}")
+    };
+    let press = |who: &Browser, page: &str, action: &str, typed: &[(&str, &str)]| {
+        who.post(action, &form(page, action, typed))
+    };
+    let typed = [("field", "birth_date"), ("evidence", "<b>a passport</b>")];
+    desk.press(&desk.page_of("/desk/report", &hoa), "/desk/report", &typed);
+    let id = desk.run(&["request", "list", "--submitted"])["requests"][0]["id"].as_str().unwrap().to_owned();
+    shows(&clerk.page("/desk", "en"), &["Reported errors</h2>", "Nguyễn Hoa", &id]);
+
+    let report = clerk.post(REQUEST, &entries(&[("request", &id)]));
+    shows(&report, &["&lt;b&gt;a passport", "1990-05-17"]);
+    let accepted = press(&clerk, &report, REQUEST, &[(".action", "accept")]);
+    shows(&desk.page_of("/register/person", &hoa), &["Under review"]);
+    let correct = "/register/event/correct";
+    let opened = press(&clerk, &accepted, correct, &[]);
+    let review = press(&clerk, &opened, correct, &[("id", &hoa), ("born", "18/05/1990"), (".do", "check")]);
+    shows(&review, &["1990-05-17", "1990-05-18", "Send for approval"]);
+    shows(&press(&clerk, &review, correct, &[]), &["Nothing is recorded yet"]);
+    assert!(!clerk.post(REQUEST, &entries(&[("request", &id)])).contains("Approve and record"));
+
+    shows(&chief.page("/desk", "en"), &["To approve</h2>", &id]);
+    let proposal = chief.post(REQUEST, &entries(&[("request", &id)]));
+    shows(&proposal, &["1990-05-17", "1990-05-18", "Approve and record"]);
+    let versions = desk.versions(&hoa);
+    for _click in 0..2 {
+        shows(&press(&chief, &proposal, REQUEST, &[(".action", "approve")]), &["This is recorded."]);
+    }
+    assert_eq!(desk.versions(&hoa), versions + 1);
+    shows(&chief.page("/desk", "en"), &["Recorded today</h2>", "Nguyễn Hoa"]);
+    shows(&clerk.post("/desk/residents", &entries(&[("commune", "00070")])), &["Hoa", "1990-05-18"]);
+    desk.dev.interrupt();
 }

@@ -47,22 +47,24 @@ pub async fn license(node: &Client, agency_id: &str) -> Result<(), Failure> {
     Ok(assign_policy(node, agency_id, Vec::new(), everything).await?)
 }
 
-/// Also grants the permissions that the policy "everything" lacks: exact statistics, and disclosing accesses to the person
-/// concerned. Does nothing if some nodes of the cluster do not support these permissions yet.
+/// Also grants the permissions that the policy "everything" lacks: exact statistics, disclosing accesses to the person concerned, and
+/// the work of communes. Leaves out those that the cluster's version does not support yet.
 ///
 /// # Errors
 /// As [`license`].
 pub async fn license_further(node: &Client, agency_id: &str) -> Result<(), Failure> {
+    use Operation::{Approve, DiscloseAccesses, ListResidents, Report, Review, Statistics};
     let everything = everything("everything", "none: for development and tests");
-    let further = AccessPolicy {
-        name: "further".to_owned(),
-        operations: vec![Operation::Statistics.into(), Operation::DiscloseAccesses.into()],
-        ..everything.clone()
-    };
-    match assign_policy(node, agency_id, vec![everything.name], further).await {
-        Err(error) if error.reason() == ErrorReason::ClusterState => Ok(()),
-        given => Ok(given?),
+    let all = [Statistics, DiscloseAccesses, Report, Review, Approve, ListResidents].map(i32::from);
+    for operations in [&all[..], &all[..2]] {
+        let (name, operations) = ("further".to_owned(), operations.to_vec());
+        let further = AccessPolicy { name, operations, ..everything.clone() };
+        match assign_policy(node, agency_id, vec![everything.name.clone()], further).await {
+            Err(error) if error.reason() == ErrorReason::ClusterState => {}
+            given => return Ok(given?),
+        }
     }
+    Ok(())
 }
 
 /// Stores `policy` and assigns it to the agency, along with the existing policies named in `policies`. Does nothing without TLS,

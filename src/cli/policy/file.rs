@@ -205,13 +205,7 @@ fn describe(row: &Row) -> Option<(String, Value)> {
         Row::Procedure(procedure) => {
             Some((format!("procedure {}", procedure.procedure_code), procedure_json(procedure)))
         }
-        Row::Consent(_)
-        | Row::Guesses(_)
-        | Row::Calls(_)
-        | Row::OfficerReads(_)
-        | Row::Feed(_)
-        | Row::Recovery(_)
-        | Row::TokenKey(_) => None,
+        _ => None,
     }
 }
 

@@ -4,13 +4,13 @@
 use std::iter;
 use std::process::ExitCode;
 
-use dancu_client::{Client, ClientError};
 use dancu_domain::card;
 use dancu_proto::registry::claim::Value as ClaimValue;
+use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    Attribute, AttributeVerdict, Credential, CredentialKey, CredentialStatus, CredentialVerdict, PartialDate,
-    PersonKey, ReadCredentialsResponse, RequestContext, Verdict, VerifyCredentialRequest,
-    VerifyCredentialResponse, WriteResponse,
+    Attribute, AttributeVerdict, ChangeCredential, Credential, CredentialKey, CredentialStatus,
+    CredentialStatusChange, CredentialVerdict, PartialDate, PersonKey, ReadCredentialsResponse, Verdict,
+    VerifyCredentialRequest, VerifyCredentialResponse, change_credential,
 };
 use dancu_ui::connect::{self, Connect, Freshness};
 use dancu_ui::failure::malformed;
@@ -39,22 +39,19 @@ pub struct Change {
 }
 
 impl Change {
-    async fn run(
-        self,
-        output: &Output,
-        change: impl AsyncFnOnce(
-            &Client,
-            RequestContext,
-            Option<PersonKey>,
-            CredentialKey,
-            PartialDate,
-        ) -> Result<WriteResponse, ClientError>,
-    ) -> Result<ExitCode, Failure> {
-        let (credential, since) = (self.credential, self.since.unwrap_or_else(time::today));
-        let send =
-            async |client: &Client, context| change(client, context, self.holder, credential, since).await;
-        self.submit.run(output, send).await
+    async fn run(self, output: &Output, status: CredentialStatus) -> Result<ExitCode, Failure> {
+        let (credential, since) = (Some(self.credential), Some(self.since.unwrap_or_else(time::today)));
+        let change = change_credential::Change::Status(CredentialStatusChange {
+            credential,
+            status: status.into(),
+            since,
+        });
+        self.submit.run(output, write(self.holder, change)).await
     }
+}
+
+fn write(key: Option<PersonKey>, change: change_credential::Change) -> Kind {
+    Kind::Credential(ChangeCredential { key, change: Some(change) })
 }
 
 /// The subcommands.
@@ -123,20 +120,14 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
     match command {
         Command::Issue { edit, content } => {
             let paper = read(&content)?;
-            edit.run(output, async |client, context, key| client.issue_credential(context, key, paper).await)
-                .await
+            edit.run(output, |key| write(key, change_credential::Change::Issue(paper))).await
         }
         Command::Update { submit, content, holder } => {
-            let credential = read(&content)?;
-            submit
-                .run(output, async |client, context| {
-                    client.update_credential_of(context, holder, credential).await
-                })
-                .await
+            submit.run(output, write(holder, change_credential::Change::Update(read(&content)?))).await
         }
-        Command::Suspend(change) => change.run(output, Client::suspend_credential_of).await,
-        Command::Unsuspend(change) => change.run(output, Client::unsuspend_credential_of).await,
-        Command::Revoke(change) => change.run(output, Client::revoke_credential_of).await,
+        Command::Suspend(change) => change.run(output, CredentialStatus::Suspended).await,
+        Command::Unsuspend(change) => change.run(output, CredentialStatus::Valid).await,
+        Command::Revoke(change) => change.run(output, CredentialStatus::Revoked).await,
         Command::List(ask) => list(ask, output).await,
         Command::Verify(question) => verify(question, output).await,
     }

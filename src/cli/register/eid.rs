@@ -2,9 +2,9 @@
 
 use std::process::ExitCode;
 
-use dancu_client::Client;
+use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    EidLevel, EidState, ErrorReason, PartialDate, PhysicalStatusKind, ReadEidResponse,
+    ChangeEid, EidLevel, EidState, ErrorReason, PartialDate, PersonKey, PhysicalStatusKind, ReadEidResponse,
 };
 use dancu_ui::json::word;
 use dancu_ui::language::{self, localize, tr};
@@ -49,14 +49,15 @@ pub enum Command {
 pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
     match command {
         Command::Level { edit, level, on } => {
-            let on = on.unwrap_or_else(time::today);
-            edit.run(output, async |client, context, key| client.set_eid_level(context, key, level, on).await)
-                .await
+            let (level, on) = (level.into(), Some(on.unwrap_or_else(time::today)));
+            edit.run(output, |key| Kind::Eid(ChangeEid { key, level, on, ..ChangeEid::default() })).await
         }
         Command::Lock { edit, reason } => {
-            edit.run(output, async |client, context, key| client.lock_eid(context, key, reason).await).await
+            edit.run(output, |key| with_state(key, EidState::Locked, reason)).await
         }
-        Command::Unlock(edit) => edit.run(output, Client::unlock_eid).await,
+        Command::Unlock(edit) => {
+            edit.run(output, |key| with_state(key, EidState::Unlocked, String::new())).await
+        }
         Command::Show(ask) => {
             let (client, key, options) = ask.parts()?;
             print_account(output, client.eid(key, options).await?)
@@ -73,6 +74,10 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             print_account(output, answer)
         }
     }
+}
+
+fn with_state(key: Option<PersonKey>, state: EidState, lock_reason: String) -> Kind {
+    Kind::Eid(ChangeEid { key, state: state.into(), lock_reason, ..ChangeEid::default() })
 }
 
 fn print_account(output: &Output, answer: ReadEidResponse) -> Result<ExitCode, Failure> {

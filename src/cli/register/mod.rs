@@ -10,6 +10,8 @@
 //! * `credential` manages identity cards, licenses and certificates.
 //! * `eid` manages electronic identity accounts.
 //! * `household` shows the members of households.
+//! * `request` reports errors and decides change requests.
+//! * `residents` lists the residents of a commune.
 //! * `attributes` reads selected fields of a record.
 //! * `options` defines `--require` and `--receipt`, which `dancu verify` uses too.
 //!
@@ -28,6 +30,8 @@ mod options;
 mod person;
 mod protect;
 mod record;
+mod request;
+mod residents;
 mod uin;
 
 use std::io::Read;
@@ -35,15 +39,18 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use dancu_client::{Client, ClientError};
-use dancu_proto::registry::{Doubt, PersonField, PersonKey, ReadOptions, RequestContext, WriteResponse};
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{
+    ChangeRequestResponse, Doubt, PersonField, PersonKey, ReadOptions, RequestContext, Write,
+};
 use dancu_ui::Failure;
-use dancu_ui::answer::written;
 use dancu_ui::connect::{Connect, Freshness, PersonArgs};
 use dancu_ui::failure::{malformed, read_text};
 use dancu_ui::json::{self, Texts};
 use dancu_ui::language::{localize, tr};
 use dancu_ui::options::SHARED;
 use dancu_ui::output::Output;
+use dancu_ui::requests::{self, Route};
 use serde::de::DeserializeOwned;
 
 pub use self::options::{ReceiptFile, Require};
@@ -64,6 +71,10 @@ pub enum Command {
     Eid(eid::Command),
     #[command(subcommand, about = tr(m::HELP_HOUSEHOLD))]
     Household(household::Command),
+    #[command(subcommand, about = tr(m::HELP_REQUEST))]
+    Request(request::Command),
+    #[command(about = tr(m::HELP_RESIDENTS))]
+    Residents(residents::Args),
     #[command(about = tr(m::HELP_LINK))]
     Link(uin::Link),
     #[command(about = tr(m::HELP_ATTRIBUTES))]
@@ -87,6 +98,8 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Credential(command) => credential::run(command, output).await,
         Command::Eid(command) => eid::run(command, output).await,
         Command::Household(command) => household::run(command, output).await,
+        Command::Request(command) => request::run(command, output).await,
+        Command::Residents(args) => residents::run(args, output).await,
         Command::Link(args) => uin::link(args, output).await,
         Command::Attributes(args) => attributes::run(args, output).await,
         Command::Procedures { connect } => attributes::procedures(&connect, output).await,
@@ -114,35 +127,72 @@ impl Ask {
     }
 }
 
-/// Options for writes.
+/// Options for any call that changes something.
 #[derive(clap::Args)]
-pub struct Submit {
+pub struct Sender {
     #[command(flatten)]
     connect: Connect,
     #[arg(long, display_order = SHARED, help = tr(m::HELP_WRITE_REQUEST_ID))]
     request_id: Option<String>,
+}
+
+impl Sender {
+    /// Makes a call. If its outcome is unknown, the error says how to retry it.
+    async fn send<T>(
+        &self,
+        call: impl AsyncFnOnce(&Client, RequestContext) -> Result<T, ClientError>,
+    ) -> Result<T, Failure> {
+        let client = self.connect.client()?;
+        let mut context = client.context();
+        context.request_id = self.request_id.clone().unwrap_or(context.request_id);
+        let request_id = context.request_id.clone();
+        // The request id may have been generated, so the retry hint must include it.
+        let again = || localize(m::WriteRetry { request_id: &request_id });
+        call(&client, context).await.map_err(|error| Failure::of_write(error, again))
+    }
+}
+
+/// Options for writes.
+#[derive(clap::Args)]
+pub struct Submit {
+    #[command(flatten)]
+    sender: Sender,
     #[arg(long, value_name = "DOUBTS", value_delimiter = ',', display_order = SHARED, help = tr(m::HELP_WRITE_CONFIRM))]
     confirm: Vec<Doubt>,
     #[arg(long, value_name = "REVISION", default_value_t = 0, hide_default_value = true, display_order = SHARED, help = tr(m::HELP_WRITE_SEEN))]
     seen: u64,
+    #[arg(long, group = "route", display_order = SHARED, help = tr(m::HELP_WRITE_PROPOSE))]
+    propose: bool,
+    #[arg(long, group = "route", value_name = "REQUEST", display_order = SHARED, help = tr(m::HELP_WRITE_CORRECTS))]
+    corrects: Option<String>,
+    #[arg(long, requires = "route", value_name = "TEXT", display_order = SHARED, help = tr(m::HELP_WRITE_EVIDENCE))]
+    evidence: Option<String>,
 }
 
 impl Submit {
+    /// Adds what the user has seen and confirmed to a context.
+    fn completed(&self, context: RequestContext) -> RequestContext {
+        let confirmed = self.confirm.iter().copied().map(Into::into).collect();
+        RequestContext { confirmed, seen_revision: self.seen, ..context }
+    }
+
+    /// Sends a write. The response has no result if the write awaits approval.
+    async fn send(&self, write: Write) -> Result<ChangeRequestResponse, Failure> {
+        let route = self
+            .corrects
+            .clone()
+            .map_or(if self.propose { Route::Propose } else { Route::Direct }, Route::Corrects);
+        let evidence = self.evidence.as_deref().unwrap_or_default();
+        self.sender
+            .send(async |client, context| {
+                requests::send(client, self.completed(context), write, &route, evidence).await
+            })
+            .await
+    }
+
     /// Sends a write, and prints its result.
-    async fn run(
-        self,
-        output: &Output,
-        write: impl AsyncFnOnce(&Client, RequestContext) -> Result<WriteResponse, ClientError>,
-    ) -> Result<ExitCode, Failure> {
-        let client = self.connect.client()?;
-        let mut context = client.context();
-        context.request_id = self.request_id.unwrap_or(context.request_id);
-        context.confirmed = self.confirm.into_iter().map(Into::into).collect();
-        context.seen_revision = self.seen;
-        let request_id = context.request_id.clone();
-        // The request id may have been generated, so the retry hint must include it.
-        let again = || localize(m::WriteRetry { request_id: &request_id });
-        written(output, write(&client, context).await.map_err(|error| Failure::of_write(error, again))?)
+    async fn run(self, output: &Output, write: Kind) -> Result<ExitCode, Failure> {
+        request::print(output, self.send(Write { write: Some(write) }).await?)
     }
 }
 
@@ -156,14 +206,13 @@ pub struct Edit {
 }
 
 impl Edit {
-    /// Sends a write about the person, and prints its result.
+    /// Sends the write that `write` builds from the person's key, and prints its result.
     async fn run(
         self,
         output: &Output,
-        write: impl AsyncFnOnce(&Client, RequestContext, PersonKey) -> Result<WriteResponse, ClientError>,
+        write: impl FnOnce(Option<PersonKey>) -> Kind,
     ) -> Result<ExitCode, Failure> {
-        let key = self.whom.key();
-        self.submit.run(output, async |client, context| write(client, context, key).await).await
+        self.submit.run(output, write(Some(self.whom.key()))).await
     }
 }
 

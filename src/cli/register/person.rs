@@ -3,9 +3,11 @@
 use std::io::{IsTerminal as _, stdout};
 use std::process::ExitCode;
 
+use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
     CreatePerson, KeyResolution, PatchPerson, Person, PersonKey, PersonStatus, ResponseMeta, Standing,
 };
+use dancu_proto::registry::{MergePersons, SetPersonStatus};
 use dancu_ui::answer::{self, resolution_text};
 use dancu_ui::connect;
 use dancu_ui::failure::malformed;
@@ -75,7 +77,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Create { submit, person } => {
             let (person, _) = parse(&argument(&person)?)?;
             let create = CreatePerson { person: Some(person), accept_existing: false };
-            submit.run(output, async |client, context| client.create(context, create).await).await
+            submit.run(output, Kind::Create(create.into())).await
         }
         Command::Patch { edit, fields, expect } => {
             let (person, paths) = parse(&argument(&fields)?)?;
@@ -85,14 +87,19 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
                 update_mask: Some(prost_types::FieldMask { paths }),
                 expected_record_revision: expect,
             };
-            edit.submit.run(output, async |client, context| client.patch(context, patch).await).await
+            edit.submit.run(output, Kind::Patch(patch.into())).await
         }
         Command::Status { edit, status } => {
-            edit.run(output, async |client, context, key| client.set_status(context, key, status).await).await
+            edit.run(output, |key| Kind::SetStatus(SetPersonStatus { key, status: status.into() })).await
         }
         Command::Protect(args) => protect::run(args, output).await,
         Command::Merge { submit, survivor, duplicate } => {
-            submit.run(output, async |client, context| client.merge(context, survivor, duplicate).await).await
+            submit
+                .run(
+                    output,
+                    Kind::Merge(MergePersons { survivor: Some(survivor), duplicate: Some(duplicate) }),
+                )
+                .await
         }
         Command::History(args) => history::run(args, output).await,
         Command::Facts(ask) => history::facts(&ask, output).await,

@@ -4,6 +4,8 @@ use std::process::ExitCode;
 
 use dancu_domain::date::surely_before;
 use dancu_domain::protection::ordered;
+use dancu_proto::registry::Write;
+use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
     PartialDate, Person, ProtectionKind, ReadOptions, RelationKind, SetProtection, Written,
 };
@@ -38,16 +40,20 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let key = edit.whom.key();
     let mut set = SetProtection { key: Some(key.clone()), kind: hide.into(), decision, until, lift };
     json::normalise(&mut set);
-    let mut told = Vec::new();
-    let sent = edit.submit.run(output, async |client, context| {
-        // An agency may order protections without the permission to read, so a failed read does not stop the order.
-        let before = client.read(key, ReadOptions::default()).await.ok().and_then(|read| read.person);
-        let response = client.set_protection(context, set.clone()).await?;
-        told = notices(&set, before.as_ref(), &response.written.clone().unwrap_or_default());
-        Ok(response)
-    });
-    let code = sent.await?;
-    for notice in told {
+    // An agency may order protections without the permission to read, so a failed read does not stop the order.
+    let before = edit
+        .submit
+        .sender
+        .connect
+        .client()?
+        .read(key, ReadOptions::default())
+        .await
+        .ok()
+        .and_then(|read| read.person);
+    let response = edit.submit.send(Write { write: Some(Kind::SetProtection(set.clone())) }).await?;
+    let told = response.written.as_ref().map(|written| notices(&set, before.as_ref(), written));
+    let code = super::request::print(output, response)?;
+    for notice in told.unwrap_or_default() {
         errln!("{notice}");
     }
     Ok(code)

@@ -3,6 +3,8 @@
 
 use std::process::ExitCode;
 
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{AssignPersonalId, CancelPersonalId, NewPersonalId};
 use dancu_proto::registry::{
     CheckUinStructureRequest, CheckUinStructureResponse, Gender, IdentifierLink, PartialDate,
     ResolveIdentifierResponse,
@@ -25,6 +27,15 @@ pub struct Make {
     edit: Edit,
     #[arg(long, help = tr(m::HELP_UIN_GENERATE_PLACE))]
     place: String,
+}
+
+impl Make {
+    async fn run(self, output: &Output, replace: bool) -> Result<ExitCode, Failure> {
+        let new_personal_id = Some(NewPersonalId { place_code: self.place });
+        self.edit
+            .run(output, |key| Kind::AssignPersonalId(AssignPersonalId { key, new_personal_id, replace }))
+            .await
+    }
 }
 
 /// The subcommands.
@@ -71,15 +82,10 @@ pub enum Command {
 /// See [`Failure`].
 pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
     match command {
-        Command::Generate(Make { edit, place }) => {
-            edit.run(output, async |client, context, key| client.generate_uin(context, key, place).await)
-                .await
-        }
-        Command::Reissue(Make { edit, place }) => {
-            edit.run(output, async |client, context, key| client.reissue_uin(context, key, place).await).await
-        }
+        Command::Generate(make) => make.run(output, false).await,
+        Command::Reissue(make) => make.run(output, true).await,
         Command::Cancel { submit, personal_id } => {
-            submit.run(output, async |client, context| client.cancel_uin(context, personal_id).await).await
+            submit.run(output, Kind::CancelPersonalId(CancelPersonalId { personal_id })).await
         }
         Command::Check { connect, personal_id, born, gender, place } => {
             let request = CheckUinStructureRequest {

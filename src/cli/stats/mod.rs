@@ -157,6 +157,7 @@ fn show_progress(bar: &ProgressBar, records: u64) {
 fn group(text: &str) -> Result<StatisticsGroup, String> {
     Ok(match text {
         "province" => StatisticsGroup::Province,
+        "commune" => StatisticsGroup::Commune,
         "gender" | "sex" => StatisticsGroup::Gender,
         "age" => StatisticsGroup::Age,
         "year-of-age" => StatisticsGroup::YearOfAge,

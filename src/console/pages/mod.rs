@@ -6,6 +6,7 @@
 //! | nodes | each node's state, latency, disk, certificates and version | operators |
 //! | copies | how far backups and change feeds lag behind the registry | operators |
 //! | population | a map, the age pyramid, births, deaths, marriages and moves | everyone |
+//! | desk | change requests to approve and to review; what was recorded today; a commune's residents | agencies |
 //! | register | a person's record and history; forms for life events; extracts | agencies |
 //! | lists | the comparison of an uploaded list of people with the registry | agencies |
 //! | agencies | each agency's permissions, calls and refused calls | operators |
@@ -39,6 +40,7 @@ use maud::{Markup, html};
 
 pub use self::lists::JobSlot;
 pub use self::register::LastOfficer;
+pub use self::register::desk::{Journal, TAB as DESK};
 pub use self::visits::Visits;
 use dancu_ui::language::{Text, tr};
 
@@ -48,17 +50,17 @@ use super::{Console, Roles, auth};
 pub use self::accesses::TAB as ACCESSES;
 pub use self::overview::TAB as OVERVIEW;
 pub use self::population::TAB as POPULATION;
-pub use self::register::TAB as REGISTER;
 
 /// Builds the routes of a page.
 type Routes = fn() -> Router<Arc<Console>>;
 
 /// The pages, in the order of the menu.
-const PAGES: [(Tab, Routes); 8] = [
+const PAGES: [(Tab, Routes); 9] = [
     (overview::TAB, overview::routes),
     (nodes::TAB, nodes::routes),
     (copies::TAB, copies::routes),
     (population::TAB, population::routes),
+    (DESK, register::desk::routes),
     (register::TAB, register::routes),
     (lists::TAB, lists::routes),
     (agencies::TAB, agencies::routes),

@@ -156,7 +156,7 @@ pub fn expired(console: &Console, reader: &Reader) -> Response {
                 p { (tr(m::VISIT_EXPIRED_WHY)) }
                 p { (tr(m::VISIT_EXPIRED_WRITES)) }
                 p.actions {
-                    @for tab in console.menu.iter().filter(|tab| [super::REGISTER, super::ACCESSES].contains(tab)) {
+                    @for tab in console.menu.iter().filter(|tab| [super::DESK, super::register::TAB, super::ACCESSES].contains(tab)) {
                         a.button href=(tab.path) { (tr(tab.name)) }
                     }
                 }

@@ -9,7 +9,7 @@
 //!   retried.
 //! * The *counters* are the values of the `Counters` after the command.
 //!
-//! There are four kinds of command:
+//! There are five kinds of command:
 //!
 //! * A **write** changes people's records. It can add a person, update or deactivate a record, record a life event, or merge two
 //!   records. It can also change a personal id, a document or an electronic identity account. A write is atomic across all
@@ -20,6 +20,7 @@
 //!   * In mode ALL_OR_NOTHING, each person may appear only once. If any write is rejected, nothing is written: that write
 //!     reports its reason, and the others report BATCH_ABORTED.
 //! * A **check** evaluates a write and reports its outcome, but has no effects and advances no counter.
+//! * A **step of a change request** changes the request. An approval or a correction also applies a write.
 //! * The **other commands** change no person's record and do not advance the revision. Some allocate and retire node ids. Some
 //!   store the signed root hash of a node's audit log (a checkpoint), or the key with which a node signs verification results
 //!   (receipts). The rest update access control: policies, consents, call quotas and guess budgets (limits on failed
@@ -78,6 +79,7 @@
 //! | `duplicates.rs`, `identity.rs` | detect records that may belong to the same person |
 //! | `aliases.rs` | the secondary indexes by number, household and name |
 //! | `node.rs` | node ids |
+//! | `requests/` | change requests: reports, proposals and approvals |
 //! | `policy.rs` | policies, consents, guess budgets and call quotas |
 //! | `checkpoint.rs` | checkpoints of the nodes' audit logs |
 //! | `receipt_key.rs` | the keys with which nodes sign receipts |
@@ -89,8 +91,8 @@
 //! # Deliberately absent
 //!
 //! * Deduplication. The storage layer looks up the request id, and calls `decide` only if the id is new.
-//! * Compaction of old record versions. It depends only on the stored tables, so the storage layer performs it without calling
-//!   `decide`.
+//! * Compaction of old record versions, and the index of residents. They depend only on the stored tables, so the storage layer
+//!   maintains them without calling `decide`.
 //! * A clock. Commands arrive in timestamped batches. The storage layer copies the batch's timestamp to `Counters::time_ms`, and
 //!   `decide` uses that as the current time.
 
@@ -166,6 +168,7 @@ mod reach_tests;
 mod receipt_key;
 mod recovery;
 mod replace;
+mod requests;
 mod residence;
 mod set;
 mod shared_key;
@@ -200,6 +203,8 @@ pub use overlay::{Layer, Overlay};
 pub use recovery::SKIPPED_UIDS;
 pub use shared_key::SharedKey;
 use trail::Trail;
+#[doc(hidden)]
+pub use trail::kind_of_write;
 use veiled::Veiled;
 
 use dancu_messages::{Message, api};
@@ -305,7 +310,7 @@ pub enum Effect {
         id: u64,
         row: AuditLogRow,
     },
-    /// Writes a row of the policy table.
+    /// Writes a row of the policy table. An empty row deletes it.
     PutPolicy { key: PolicyKey, row: PolicyRow },
     /// Writes the keys with which a node signs receipts.
     PutReceiptKeys {
@@ -409,6 +414,7 @@ fn try_decide<V: View>(
     let is_known = |op: &&Op| match op {
         Op::LiftGuesses(_) | Op::ApplyPolicies(_) => counters.level > 0,
         Op::CheckWrite(_) | Op::CountReads(_) => counters.level >= super::level::STANDING,
+        Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_) => counters.level >= super::level::FACTS,
         _ => true,
     };
     let Some(op) = command.op.as_ref().filter(is_known) else {
@@ -424,7 +430,9 @@ fn try_decide<V: View>(
     match op {
         Op::Write(write) => set::one(stored, write, trail),
         Op::WriteSet(set) => set::several(stored, set, trail),
-        Op::CheckWrite(write) => check_write::decide(stored, write),
+        Op::CheckWrite(write) => check_write::decide(stored, write, command.preview),
+        Op::SubmitChangeRequest(asked) => requests::submit(stored, asked, trail),
+        Op::DecideChangeRequest(asked) => requests::decide(stored, asked, trail),
         Op::GrantConsent(grant) => policy::grant(at, grant),
         Op::WithdrawConsent(id) => policy::withdraw(at, id),
         Op::PutPolicy(put) => policy::put(at, put),
@@ -434,7 +442,7 @@ fn try_decide<V: View>(
         Op::ChargeGuesses(charge) => policy::charge(at, charge),
         Op::ReserveCalls(calls) => policy::reserve(at, *calls),
         Op::CountReads(reads) => policy::count_reads(at, reads),
-        Op::CompactHistory(_) => {
+        Op::CompactHistory(_) | Op::IndexResidents(_) => {
             let detail = api::COMMAND_COMPACTION_NOT_ALONE;
             Stop::rejected(ErrorReason::FieldInvalid, "op", detail)
         }

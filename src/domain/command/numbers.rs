@@ -50,6 +50,8 @@ pub fn entropy_bytes(command: &Command) -> usize {
     };
     match &command.op {
         Some(Op::PutPolicy(_) | Op::ApplyPolicies(_)) => KEY_BYTES,
+        // The write that an approval applies is stored in the request.
+        Some(Op::DecideChangeRequest(_)) => ENTROPY_BYTES,
         _ if command.writes().iter().any(makes) => ENTROPY_BYTES,
         _ => 0,
     }

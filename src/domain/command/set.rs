@@ -22,7 +22,7 @@ pub(super) fn one<V: View>(
     trail: &mut Trail,
 ) -> Step<V, Decision> {
     validate::context_for_write(at.origin.context)?;
-    at.origin.licence.may_do(write, "")?;
+    at.origin.licence.may_apply(write, "")?;
     let (outcome, effects, counters) = single(at, 0, write, trail)?;
     Ok(decision(effects, Reply::Write(outcome), counters))
 }
@@ -36,7 +36,7 @@ pub(super) fn several<V: View>(
     validate::context_for_write(at.origin.context)?;
     validate::writes(&set.writes)?;
     for (position, write) in set.writes.iter().enumerate() {
-        located(|path| at.origin.licence.may_do(write, path), || format!("writes[{position}]"))?;
+        located(|path| at.origin.licence.may_apply(write, path), || format!("writes[{position}]"))?;
     }
     let (outcomes, effects, counters) = match Atomicity::try_from(set.atomicity) {
         Ok(Atomicity::Each) => each(at, &set.writes, trail)?,
@@ -125,7 +125,7 @@ fn all<V: View>(
 }
 
 /// The counters after a write.
-fn count(counters: Counters, applied: &Applied, revision: u64) -> Counters {
+pub(super) fn count(counters: Counters, applied: &Applied, revision: u64) -> Counters {
     let mut after = counters;
     if applied.written.changed {
         after.revision = revision;

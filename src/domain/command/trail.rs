@@ -15,8 +15,8 @@ use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    AccessRecord, AccessedPerson, AppliedWrite, CredentialStatus, EidState, PartialDate, Person, PersonField,
-    PersonStatus, SetProtection, Write, WriteAction, WriteKind,
+    AccessRecord, AccessedPerson, AppliedWrite, ChangeRequestAction, CredentialStatus, EidState, PartialDate,
+    Person, PersonField, PersonStatus, RequestContext, SetProtection, Write, WriteAction, WriteKind,
 };
 use dancu_proto::store::{Command, PersonRow, Sender};
 
@@ -41,6 +41,10 @@ pub(super) struct Trail {
     withheld_days: u32,
     /// The current day, if the writer may see through protections.
     unveiled_on: Option<PartialDate>,
+    /// The ID of the change request that the command is about.
+    request_id: String,
+    /// The context of a write that a change request applies, which also names the proposer.
+    context: Option<Box<RequestContext>>,
 }
 
 impl Trail {
@@ -87,6 +91,42 @@ impl Trail {
         }
     }
 
+    /// Adds a write that a change request applies, with the context under which it is made.
+    pub(super) fn add_on_behalf(&mut self, write: &Write, applied: &Applied, context: RequestContext) {
+        self.add(write, applied);
+        self.context = Some(context.into());
+    }
+
+    /// Adds the people of a change request whose step applies no write.
+    pub(super) fn add_step(&mut self, people: &[Person], action: Option<ChangeRequestAction>) {
+        let action = match action.unwrap_or_default() {
+            ChangeRequestAction::Report => WriteAction::Report,
+            ChangeRequestAction::Propose => WriteAction::Propose,
+            ChangeRequestAction::Accept => WriteAction::Accept,
+            ChangeRequestAction::Correct => WriteAction::Correct,
+            ChangeRequestAction::Reject => WriteAction::Reject,
+            ChangeRequestAction::Withdraw => WriteAction::Withdraw,
+            ChangeRequestAction::Approve | ChangeRequestAction::Unspecified => WriteAction::Unspecified,
+        };
+        let write = AppliedWrite {
+            kind: WriteKind::ChangeRequest.into(),
+            action: action.into(),
+            ..AppliedWrite::default()
+        };
+        for record in people.iter().filter(|_| self.is_kept) {
+            let through_protection =
+                self.unveiled_on.is_some_and(|today| Veil::of(record, &today).is_drawn());
+            self.persons.push(AccessedPerson { through_protection, ..person(record.uid, write.clone()) });
+        }
+    }
+
+    /// Notes the change request that the command is about. Such a command has a record even if it names no person.
+    pub(super) fn about_request(&mut self, id: &str) {
+        if self.is_kept {
+            id.clone_into(&mut self.request_id);
+        }
+    }
+
     /// True if the writer sees through a protection of this version.
     fn unveils(&self, version: &PersonRow) -> bool {
         let protected = self.unveiled_on.as_ref().zip(version.person.as_ref());
@@ -100,7 +140,7 @@ impl Trail {
 
     /// The record without its position, or `None` if the command applied no write. `after` has the counters after the command.
     pub(super) fn into_record(self, command: &Command, after: Counters) -> Option<AccessRecord> {
-        if self.persons.is_empty() {
+        if self.persons.is_empty() && self.request_id.is_empty() {
             return None;
         }
         let Sender { method, caller, certificate } = command.sender.clone().unwrap_or_default();
@@ -112,7 +152,8 @@ impl Trail {
             node_id: WRITE_LOG,
             time_ms: after.time_ms,
             method,
-            context: command.context.clone(),
+            context: self.context.map(|context| *context).or_else(|| command.context.clone()),
+            result: self.request_id,
             persons: self.persons,
             revision: after.revision,
             caller,
@@ -177,7 +218,7 @@ fn action_of(write: &Write) -> WriteAction {
 }
 
 /// The kind of a write, as far as the request tells it.
-pub(super) fn kind_of_write(write: &Write) -> WriteKind {
+pub fn kind_of_write(write: &Write) -> WriteKind {
     let Some(kind) = &write.write else { return WriteKind::Unspecified };
     match kind {
         Kind::Create(_) => WriteKind::Create,

@@ -10,6 +10,8 @@
 //! | with a single value | It replaces the hidden value, which stays in the history. A provincial writer only fills empty fields. |
 //! | with a list | It is appended to the hidden list. If that is too long, ended stays are dropped, and then the new entries. |
 //!
+//! A provincial writer's move is not lost: `requests::follow` refers it to the protecting agency.
+//!
 //! Such a writer cannot be warned that a merge drops hidden values, so the survivor takes them over where it has room. An annulment
 //! takes them back.
 //!

@@ -11,13 +11,19 @@ use super::drafts::Drafts;
 use super::veiled::Veiled;
 use super::{
     Step, Stop, View, adoption, annul, birth, correction, create, credential, death, divorce, eid, finish,
-    legacy, marriage, merge, nationality, numbers, protection, replace, residence, status, trail,
+    legacy, marriage, merge, nationality, numbers, protection, replace, requests, residence, status, trail,
 };
 use crate::level::FACTS;
 use crate::validate;
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
 pub(super) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
+    let mut applied = decide_veiled(view, stamp, write)?;
+    requests::follow(view, stamp, write, &mut applied)?;
+    Ok(applied)
+}
+
+fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
     let view = Veiled::new(view, stamp.origin.licence, stamp.counters);
     let mut people = Drafts::new(&view, stamp);
     people.sees_warnings = stamp.origin.licence.may_know_why(write);

@@ -68,7 +68,7 @@ impl Scope {
 
     /// A fingerprint of the scope. A consumer whose copy was built under a different fingerprint must start over.
     pub fn digest(&self) -> u64 {
-        let mut provinces: Vec<_> = self.licence.provinces().collect();
+        let mut provinces: Vec<_> = self.licence.units().collect();
         provinces.sort_unstable();
         let mut digest = Sha256::new();
         for text in

@@ -66,6 +66,7 @@ impl Finding {
     /// The finding as an API message.
     pub fn verdict_on(self, attribute: i32) -> AttributeVerdict {
         AttributeVerdict {
+            under_review: false,
             attribute,
             verdict: self.verdict.into(),
             strength: self.strength.into(),

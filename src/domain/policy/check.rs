@@ -22,6 +22,8 @@ const CONSENT_MS: u64 = 3653 * 24 * 60 * 60 * 1000;
 /// The longest time for which accesses are withheld from the person: ten years.
 const WITHHELD_DAYS: u32 = 3650;
 
+/// The highest limit on an agency's open change requests.
+const OPEN_REQUESTS: u32 = 1_000_000;
 /// The maximum number of change feeds of one agency.
 const FEEDS: usize = 16;
 
@@ -30,7 +32,7 @@ pub(super) fn refuse<T>(field: impl Into<String>, detail: impl Into<Message>) ->
 }
 
 /// Checks that a string is printable and has `least` to `most` characters.
-fn line(value: &str, field: &str, least: usize, most: usize) -> Checked {
+pub(crate) fn line(value: &str, field: &str, least: usize, most: usize) -> Checked {
     let long = text::longer_than(value, most);
     if value.chars().count() < least || long || text::check_free(value).is_err() {
         return refuse(field, api::PrintableCharactersRange { min: least, max: most });
@@ -69,6 +71,13 @@ pub fn agency(agency: &Agency, policies: &Policies) -> Checked {
     for (i, gateway) in agency.gateways.iter().enumerate() {
         line(gateway, &format!("agency.gateways[{i}]"), 1, AGENCY_CHARS)?;
     }
+    if agency.open_requests > OPEN_REQUESTS {
+        return refuse("agency.open_requests", api::AtMost { max: OPEN_REQUESTS });
+    }
+    count("agency.communes", agency.communes.len(), 0, 200)?;
+    if let Some(i) = agency.communes.iter().position(|code| units::commune(code).is_none()) {
+        return refuse(format!("agency.communes[{i}]"), api::COMMUNE_CODE_FORMAT);
+    }
     provinces(&agency.provinces, "agency.provinces")
 }
 
@@ -104,7 +113,7 @@ pub fn feed(feed: &Feed, policies: &Policies) -> Checked {
     Ok(())
 }
 
-/// Validates the name of a policy or a feed.
+/// Validates the name of a policy, a role or a feed.
 fn name(name: &str, field: &str) -> Checked {
     line(name, field, 1, 40)?;
     if name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.')) {
@@ -148,6 +157,19 @@ pub fn policy(policy: &AccessPolicy) -> Checked {
     known::<PersonField>(&policy.read, "policy.read")?;
     known::<PersonField>(&policy.write, "policy.write")?;
     known::<Operation>(&policy.operations, "policy.operations")?;
+    if let Some(i) = policy.operations().position(|operation| operation == Operation::Annulment) {
+        return refuse(format!("policy.operations[{i}]"), api::POLICY_ANNULMENT_NO_PERMISSION);
+    }
+    known::<Operation>(&policy.require_approval, "policy.require_approval")?;
+    if let Some(i) =
+        policy.require_approval().position(|operation| !super::writes::APPROVABLE.contains(&operation))
+    {
+        return refuse(format!("policy.require_approval[{i}]"), api::POLICY_APPROVAL_ONLY_WRITES);
+    }
+    count("policy.roles", policy.roles.len(), 0, 16)?;
+    for (i, role) in policy.roles.iter().enumerate() {
+        name(role, &format!("policy.roles[{i}]"))?;
+    }
     for (i, permission) in policy.verify.iter().enumerate() {
         let field = format!("policy.verify[{i}]");
         known::<Attribute>(&[permission.attribute], &field)?;

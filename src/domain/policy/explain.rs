@@ -53,7 +53,12 @@ pub fn explain(
         let because = format!("policy {} lets one officer read {} people a day", limit.policy, limit.people);
         explanation.add_step("people_per_officer_day", true, &because);
     }
-    if !licence.agency().is_none_or(|agency| agency.provinces.is_empty()) {
+    for operation in request.operations().filter(|operation| licence.approvals.has(*operation)) {
+        let because =
+            format!("{} must be proposed, and approved by a second officer", super::licence::name(operation));
+        explanation.add_step("require_approval", true, &because);
+    }
+    if licence.is_of_provinces() {
         explanation.add_step("provinces", true, "people who live elsewhere are not found");
     }
     explanation.into_response()
@@ -69,6 +74,7 @@ fn why(uncovered: Uncovered, context: &RequestContext) -> String {
             "it needs a procedure, and none is named".to_owned()
         }
         Uncovered::Procedure => "it does not cover this procedure".to_owned(),
+        Uncovered::Role => "it is for officers with another role".to_owned(),
         Uncovered::Officer => "it needs an officer's own certificate".to_owned(),
         Uncovered::Case => "it needs a case number, and none is stated".to_owned(),
     }

@@ -14,7 +14,7 @@ use dancu_proto::registry::{
 use super::officers::DailyLimit;
 use super::{Compiled, Permissions, Uncovered};
 use crate::fields::{Fields, Set};
-use crate::units::{self, Coverage};
+use crate::units::{self, Coverage, Unit};
 use crate::{date, matching};
 
 /// Whether a field is sensitive, so that only a policy marked `sensitive` may permit it.
@@ -33,8 +33,10 @@ pub struct Licence {
     /// The agency; `None` if callers are not authenticated.
     agency: Option<Arc<Agency>>,
     pub(super) permits: Permissions,
-    /// The provinces to which the agency is limited. Empty means no limit.
-    provinces: Arc<[Address]>,
+    /// The provinces and communes to which the agency is limited. Empty means no limit.
+    units: Arc<[Address]>,
+    /// The operations that need a second officer's approval.
+    pub(super) approvals: Set<Operation>,
     /// The day of the call in Viet Nam.
     today: PartialDate,
     /// The person on whose consent the call relies.
@@ -58,7 +60,8 @@ impl Licence {
         Self {
             agency: None,
             permits: Permissions::ALL,
-            provinces: Arc::new([]),
+            units: Arc::new([]),
+            approvals: Set::NONE,
             today: PartialDate::default(),
             consenting: None,
             withheld_days: 0,
@@ -72,7 +75,8 @@ impl Licence {
     /// The permissions of an agency without policies, which allow nothing.
     pub(super) fn nothing(agency: Arc<Agency>, by_tokens_alone: bool, now_ms: u64) -> Self {
         Self {
-            provinces: agency.provinces.iter().map(|code| province(code)).collect(),
+            units: agency.provinces.iter().chain(&agency.communes).map(|code| unit(code)).collect(),
+            approvals: Set::NONE,
             today: date::day_in_viet_nam(now_ms),
             agency: Some(agency),
             permits: Permissions::NONE,
@@ -91,7 +95,14 @@ impl Licence {
             self.uncovered.push((part, policy.clone()));
         }
         // Leaving out the officer or the case number must not lift a restriction.
-        self.requires_living |= part >= Uncovered::Officer && policy.policy.require_living;
+        if part >= Uncovered::Officer {
+            self.restrict(policy);
+        }
+    }
+
+    fn restrict(&mut self, policy: &Compiled) {
+        self.requires_living |= policy.policy.require_living;
+        self.approvals = self.approvals.and(policy.policy.require_approval().collect());
     }
 
     /// Returns the end of a rejection message, which explains why an action is denied. `does` reports whether a policy
@@ -102,6 +113,7 @@ impl Licence {
         match uncovered.max() {
             Some(Uncovered::Case) => api::DENIED_BECAUSE_CASE,
             Some(Uncovered::Officer) => api::DENIED_BECAUSE_OFFICER,
+            Some(Uncovered::Role) => api::DENIED_BECAUSE_ROLE,
             Some(Uncovered::Procedure) => api::DENIED_BECAUSE_PROCEDURE,
             Some(_) => api::DENIED_BECAUSE_LEGAL_BASIS,
             None if self.consenting.is_some() => api::DENIED_BECAUSE_CONSENT,
@@ -113,7 +125,7 @@ impl Licence {
     pub(super) fn add(&mut self, policy: &Compiled) {
         self.permits = self.permits.and(&policy.permits);
         self.withheld_days = self.withheld_days.max(policy.policy.withheld_days);
-        self.requires_living |= policy.policy.require_living;
+        self.restrict(policy);
         self.daily_limits.extend(DailyLimit::of(&policy.policy));
     }
 
@@ -305,9 +317,12 @@ impl Licence {
         if codes.is_empty() {
             return Some(self);
         }
-        let has = |province: &Address| !self.is_of_provinces() || self.provinces.contains(province);
-        let provinces: Arc<[Address]> = codes.iter().map(|code| province(code)).filter(has).collect();
-        (!provinces.is_empty()).then_some(Self { provinces, ..self })
+        let permitted = |province: Address| {
+            let own = self.units.iter().filter(|own| province_code(own) == province.unit_code).cloned();
+            if self.is_of_provinces() { own.collect() } else { vec![province] }
+        };
+        let units: Arc<[Address]> = codes.iter().map(|code| unit(code)).flat_map(permitted).collect();
+        (!units.is_empty()).then_some(Self { units, ..self })
     }
 
     /// Extends the permissions to people whose temporary residence in a permitted province has ended.
@@ -316,14 +331,31 @@ impl Licence {
         Self { today: PartialDate::default(), ..self }
     }
 
-    /// The codes of the provinces to which the permissions are limited. Empty means no limit.
+    /// The codes of the provinces to which the permissions are limited. It omits communes, so only [`Self::is_of_provinces`] tells
+    /// whether there is a limit.
     pub fn provinces(&self) -> impl Iterator<Item = &str> {
-        self.provinces.iter().map(|province| province.unit_code.as_str())
+        self.units().filter(|code| units::commune(code).is_none())
     }
 
-    /// Whether the permissions are limited to certain provinces.
+    /// The codes of the provinces and communes to which the permissions are limited. Empty means no limit.
+    pub fn units(&self) -> impl Iterator<Item = &str> {
+        self.units.iter().map(|unit| unit.unit_code.as_str())
+    }
+
+    /// Whether one of the permitted units is a commune.
+    pub(crate) fn is_of_communes(&self) -> bool {
+        self.units.iter().any(is_commune)
+    }
+
+    /// Whether the permissions extend to a whole commune.
+    pub fn covers_commune(&self, commune: &Unit) -> bool {
+        !self.is_of_provinces()
+            || self.units().any(|code| code == commune.code || code == commune.province_code)
+    }
+
+    /// Whether the permissions are limited to certain provinces or communes.
     pub fn is_of_provinces(&self) -> bool {
-        !self.provinces.is_empty()
+        !self.units.is_empty()
     }
 
     /// Adds the fields that are needed to decide whether the record may be shown.
@@ -335,15 +367,16 @@ impl Licence {
         [CurrentResidence, PermanentResidence, TemporaryResidences].into_iter().fold(fields, Fields::with)
     }
 
-    /// Whether a person lives, or may live, in a permitted province. The answer can be uncertain because a record may refer to a
+    /// Whether a person lives, or may live, in a permitted unit. The answer can be uncertain because a record may refer to a
     /// unit that was split. In an unconfirmed province, only the permanent residence counts.
     pub fn covers(&self, person: &Person) -> bool {
         let has_ended = |until: &PartialDate| date::surely_before(until, &self.today);
         let temporary = person.temporary_residences.iter();
         let temporary = temporary.filter(|residence| !residence.until.as_ref().is_some_and(has_ended));
         let temporary = temporary.filter_map(|residence| residence.address.as_ref());
-        let is_confirmed = |province: &&Address| !person.unconfirmed_provinces.contains(&province.unit_code);
-        let gives_access = |stay| self.provinces.iter().filter(is_confirmed).any(|it| may_contain(it, stay));
+        let is_confirmed =
+            |unit: &&Address| person.unconfirmed_provinces.iter().all(|code| code != province_code(unit));
+        let gives_access = |stay| self.units.iter().filter(is_confirmed).any(|it| may_contain(it, stay));
         !self.is_of_provinces()
             || person.permanent_residence.as_ref().is_some_and(|home| self.covers_address(home))
             || person.current_residence.iter().chain(temporary).any(gives_access)
@@ -354,19 +387,19 @@ impl Licence {
     /// Any other writer must not give itself access.
     pub(crate) fn vouch_for(&self, person: &mut Person, stay: &Address, has_ended: bool) {
         if self.covers(person) {
-            person.unconfirmed_provinces.retain(|code| has_ended || !may_contain(&province(code), stay));
+            person.unconfirmed_provinces.retain(|code| has_ended || !may_contain(&unit(code), stay));
             return;
         }
-        for own in self.provinces.iter().filter(|own| may_contain(own, stay)) {
-            if !person.unconfirmed_provinces.contains(&own.unit_code) {
-                person.unconfirmed_provinces.push(own.unit_code.clone());
+        for own in self.units.iter().filter(|own| may_contain(own, stay)).map(province_code) {
+            if person.unconfirmed_provinces.iter().all(|code| code != own) {
+                person.unconfirmed_provinces.push(own.to_owned());
             }
         }
     }
 
-    /// Whether an address is, or may be, in a permitted province.
+    /// Whether an address is, or may be, in a permitted unit.
     pub fn covers_address(&self, address: &Address) -> bool {
-        !self.is_of_provinces() || self.provinces.iter().any(|province| may_contain(province, address))
+        !self.is_of_provinces() || self.units.iter().any(|unit| may_contain(unit, address))
     }
 
     /// Whether the call relies on a person's consent.
@@ -387,13 +420,27 @@ impl Licence {
     }
 }
 
-/// Whether an address is, or may be, in a province.
-fn may_contain(province: &Address, address: &Address) -> bool {
-    !address.unit_code.is_empty() && units::covers(province, address) != Coverage::Apart
+/// Whether an address is, or may be, in a province or a commune.
+fn may_contain(unit: &Address, address: &Address) -> bool {
+    if is_commune(unit) {
+        return units::communes_of(address).iter().any(|commune| commune.code == unit.unit_code);
+    }
+    !address.unit_code.is_empty() && units::covers(unit, address) != Coverage::Apart
 }
 
-/// A province of the current edition.
-fn province(code: &str) -> Address {
+/// Whether a permitted unit is a commune. A province's code has two digits.
+fn is_commune(unit: &Address) -> bool {
+    unit.unit_code.len() > 2
+}
+
+/// The code of a province, or of a commune's province.
+fn province_code(unit: &Address) -> &str {
+    let commune = is_commune(unit).then(|| units::commune(&unit.unit_code)).flatten();
+    commune.map_or(&unit.unit_code, |commune| commune.province_code)
+}
+
+/// A province or a commune of the current edition.
+fn unit(code: &str) -> Address {
     Address { unit_code: code.to_owned(), unit_edition: UnitEdition::V34.into(), ..Address::default() }
 }
 

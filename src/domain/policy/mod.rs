@@ -4,11 +4,11 @@
 //! 1. The agency in the client certificate must be known, and must not have been suspended by an operator.
 //! 2. The call states its purpose, its legal basis, and possibly the administrative procedure (government service) that it
 //!    serves. All of the agency's policies that apply to this purpose, legal basis and procedure are combined. A policy that
-//!    requires a proven officer or a case number grants nothing to a call without them.
+//!    requires a proven officer, a role or a case number grants nothing to a call without them.
 //! 3. If the legal basis is a person's consent, that consent must be valid.
 //!
 //! The call is then checked against the `Licence`, and is rejected if a check fails. For example, `may_read` checks the fields
-//! to read, `covers` checks that the person lives in a permitted province, and `of_person` checks that the person is the one who
+//! to read, `covers` checks that the person lives in a permitted province or commune, and `of_person` checks that the person is the one who
 //! consented.
 //!
 //! For a read, the serving node takes the permissions and the data from the same version of its database. For a write, the
@@ -33,9 +33,9 @@
 //! # Deliberately absent
 //!
 //! * Policy priorities and deny rules. Anything that no policy permits is denied, and one policy cannot revoke what another
-//!   grants. A policy can impose two restrictions on the calls that it covers: `require_living`, which changes the result of a
-//!   verification, and an officer's daily limit.
-//! * Permissions for individual officers. All officers of an agency have the same policies.
+//!   grants. A policy can impose three restrictions on the calls that it covers: `require_living`, which changes the result of a
+//!   verification, `require_approval`, and an officer's daily limit.
+//! * Permissions for individual officers. All officers of an agency who have the same role have the same policies.
 
 pub mod budget;
 pub mod change;
@@ -101,6 +101,19 @@ pub enum PolicyKey {
         officer: String,
         /// The name of the policy.
         policy: String,
+    },
+    /// A change request, by its ID.
+    ChangeRequest(String),
+    /// The open change requests about a person.
+    RequestsOf(u64),
+    /// The number of open change requests that an agency has submitted.
+    OpenRequests(String),
+    /// A change request in a queue.
+    Queued {
+        /// The name of the queue.
+        queue: String,
+        /// The ID of the request.
+        id: String,
     },
     /// A change feed, by its name.
     Feed(String),
@@ -206,7 +219,7 @@ impl Compiled {
 
     /// The first part of a call that this policy does not cover; `None` if it covers the call.
     fn uncovered(&self, context: &RequestContext) -> Option<Uncovered> {
-        let AccessPolicy { purposes, legal_bases, procedures, .. } = &self.policy;
+        let AccessPolicy { purposes, legal_bases, procedures, roles, .. } = &self.policy;
         if !purposes.iter().any(|purpose| purpose == ANY || *purpose == context.purpose) {
             return Some(Uncovered::Purpose);
         }
@@ -219,6 +232,9 @@ impl Compiled {
         if officers::requires_officer(&self.policy) && !context.officer_proven {
             return Some(Uncovered::Officer);
         }
+        if !roles.is_empty() && !roles.contains(&context.officer_role) {
+            return Some(Uncovered::Role);
+        }
         (self.policy.require_case && context.case_id.is_empty()).then_some(Uncovered::Case)
     }
 }
@@ -229,6 +245,7 @@ enum Uncovered {
     Purpose,
     LegalBasis,
     Procedure,
+    Role,
     Officer,
     Case,
 }
@@ -249,6 +266,7 @@ impl Uncovered {
                 ("context.procedure_code", api::UNCOVERED_PROCEDURE_MISSING)
             }
             Self::Procedure => ("context.procedure_code", api::UNCOVERED_PROCEDURE),
+            Self::Role => ("context.officer_id", api::UNCOVERED_ROLE),
             Self::Officer => ("context.officer_id", api::UNCOVERED_OFFICER),
             Self::Case => ("context.case_id", api::UNCOVERED_CASE),
         }
@@ -291,7 +309,14 @@ impl Policies {
                 None => drop(self.token_keys.remove(&row.agency_id)),
             },
             Row::Recovery(recovery) => self.recovery = Some(Arc::new(recovery.clone())),
-            Row::Consent(_) | Row::Guesses(_) | Row::Calls(_) | Row::OfficerReads(_) => {}
+            Row::Consent(_)
+            | Row::Guesses(_)
+            | Row::Calls(_)
+            | Row::OfficerReads(_)
+            | Row::ChangeRequest(_)
+            | Row::RequestsOf(_)
+            | Row::OpenRequests(_)
+            | Row::Queued(_) => {}
         }
     }
 

@@ -19,7 +19,7 @@ pub const MAX_PEOPLE_PER_DAY: u32 = 5000;
 /// Whether a policy covers only the calls of proven officers. A limit implies this, because a caller can state a new officer in
 /// every request.
 pub fn requires_officer(policy: &AccessPolicy) -> bool {
-    policy.require_officer || policy.people_per_officer_day > 0
+    policy.require_officer || policy.people_per_officer_day > 0 || !policy.roles.is_empty()
 }
 
 /// The limit of one policy.

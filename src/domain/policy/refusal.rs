@@ -325,7 +325,7 @@ fn expected(write: &Write) -> Option<u64> {
 }
 
 /// Whether a write moves people into the writer's provinces. Such a write may refer to people in other provinces.
-fn moves_in(write: &Write, licence: &Licence) -> bool {
+pub(crate) fn moves_in(write: &Write, licence: &Licence) -> bool {
     let Some(Kind::Event(event)) = &write.write else { return false };
     let Some(Life::Move(change)) = &event.event else { return false };
     change.to.as_ref().is_some_and(|to| licence.covers_address(to))

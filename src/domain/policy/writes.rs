@@ -2,6 +2,7 @@
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
+use dancu_proto::json::Words as _;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
@@ -9,8 +10,9 @@ use dancu_proto::registry::{ErrorReason, Event, FactKind, Operation, Person, Per
 
 use super::Licence;
 use super::refusal::named;
+use crate::command::is_annulment;
 use crate::command::patch::is_path;
-use crate::fields;
+use crate::fields::{self, Set};
 
 /// The operation that a write needs permission for, or `None` for an empty write.
 pub fn needs_of(write: &Write) -> Option<Operation> {
@@ -48,7 +50,87 @@ pub fn needs_of(write: &Write) -> Option<Operation> {
     })
 }
 
+/// The operations for which a policy can require approval.
+pub(super) const APPROVABLE: [Operation; 16] = {
+    use Operation as O;
+    [
+        O::Create,
+        O::Update,
+        O::Patch,
+        O::Birth,
+        O::Death,
+        O::Marriage,
+        O::Move,
+        O::Correction,
+        O::Adoption,
+        O::SetStatus,
+        O::Merge,
+        O::PersonalId,
+        O::Credential,
+        O::Eid,
+        O::Protect,
+        O::Annulment,
+    ]
+};
+
+/// The operations whose effect a change of this field can have.
+fn imitated_by(field: PersonField) -> &'static [Operation] {
+    use {Operation as O, PersonField as F};
+    match field {
+        F::PhysicalStatus => &[O::Death, O::Annulment],
+        F::BirthName | F::BirthDate | F::Gender => &[O::Correction],
+        F::PersonalId | F::CancelledPersonalIds => &[O::PersonalId],
+        F::PermanentResidence
+        | F::CurrentResidence
+        | F::TemporaryResidences
+        | F::ResidenceFileNo
+        | F::HouseholdRole => &[O::Move],
+        F::MaritalStatus => &[O::Marriage],
+        F::Relations => &[O::Marriage, O::Adoption],
+        _ => &[],
+    }
+}
+
 impl Licence {
+    /// Whether a write must be proposed to a second officer. This depends only on the request, so it reveals nothing about a record.
+    pub(crate) fn needs_approval(&self, write: &Write) -> bool {
+        if self.approvals == Set::NONE {
+            return false;
+        }
+        let imitates = |field| imitated_by(field).iter().any(|operation| self.approvals.has(*operation));
+        let is_equivalent = match &write.write {
+            Some(Kind::Update(_)) => {
+                let mut all =
+                    PersonField::NUMBERS.iter().filter_map(|number| PersonField::try_from(*number).ok());
+                self.approvals.has(Operation::Patch) || all.any(imitates)
+            }
+            Some(Kind::Patch(patch)) => {
+                let paths = patch.update_mask.iter().flat_map(|mask| &mask.paths);
+                paths.filter_map(|path| fields::of_path(path)).any(imitates)
+            }
+            Some(Kind::Event(event)) => match &event.event {
+                Some(Life::Correction(it)) if it.new_personal_id.is_some() || !it.personal_id.is_empty() => {
+                    imitates(PersonField::PersonalId)
+                }
+                event => {
+                    let annuls = is_annulment(write) || matches!(event, Some(Life::AnnulFact(_)));
+                    annuls && self.approvals.has(Operation::Annulment)
+                }
+            },
+            _ => false,
+        };
+        is_equivalent || needs_of(write).is_some_and(|operation| self.approvals.has(operation))
+    }
+
+    /// Like [`Licence::may_do`], for a write that is to be applied at once.
+    pub(crate) fn may_apply(&self, write: &Write, at: &str) -> Result<(), Rejection> {
+        self.may_do(write, at)?;
+        if self.needs_approval(write) {
+            return Err(reject(ErrorReason::ApprovalRequired, at, api::WRITE_NEEDS_APPROVAL));
+        }
+        Ok(())
+    }
+
     /// Checks the permissions of a write that do not depend on a record. `at` is its path in a batch.
     ///
     /// # Errors

@@ -6,7 +6,7 @@
 //!
 //! All tables that callers receive are computed from two sets of counts:
 //!
-//! * A [`Population`] counts the living people by territory, gender and month of birth.
+//! * A [`Population`] counts the living people by territory, gender and month of birth, and by commune and gender.
 //! * [`Events`] counts the births, deaths, marriages and moves that were recorded during a month, by the month in which they
 //!   happened.
 //!
@@ -21,6 +21,7 @@
 //! exact counts, it therefore gets only sums of rounded *base cells*. A base cell is the finest unit of counting:
 //!
 //! * For the population, it counts the people of one territory, gender and five-year age group at the start of a month.
+//! * For tables by commune, it counts the people of one commune and gender. These tables need not add up to the others.
 //! * For events, it counts the events of one kind, territory and gender in a whole month. For moves, it counts those from one
 //!   territory to another in a whole month, regardless of gender.
 //!
@@ -69,7 +70,7 @@
 //! # Deliberately absent
 //!
 //! * Random noise. All callers get the same counts, and repeated requests would average the noise out.
-//! * Rounded counts for communes, single years of age or single days. Their cells would be too small.
+//! * Rounded counts for single years of age or single days, and ages or events by commune. Their cells would be too small.
 
 #[cfg(test)]
 mod event_tests;

@@ -2,13 +2,14 @@
 //! counts can be reported for the provinces from before or after their merger in 2025.
 
 use std::collections::{BTreeMap, HashMap};
+use std::hash::Hash;
 
 use dancu_proto::registry::{Gender, Person, PersonField, PersonStatus, PhysicalStatusKind, StatisticsCount};
 
 use super::Month;
 use super::table::{Cell, Figures, Grouping, LAST_AGE, Table};
 use crate::feed::PersonChange;
-use crate::units::Territory;
+use crate::units::{self, Territory};
 
 /// The fields of a record that determine where it is counted, besides its status.
 pub const FIELDS: [PersonField; 4] = [
@@ -32,6 +33,8 @@ struct Group {
 pub struct Population {
     /// The count of each group. Zero counts are removed. A count may be negative while changes are being reverted.
     groups: HashMap<Group, i64>,
+    /// The same people by territory, commune and gender. Months of birth would take a hundred times the memory of `groups`.
+    communes: HashMap<(Territory, Option<&'static str>, Gender), i64>,
 }
 
 impl Population {
@@ -43,7 +46,10 @@ impl Population {
     /// Adds the people of another part of the registry.
     pub fn merge(&mut self, others: Self) {
         for (group, people) in others.groups {
-            *self.groups.entry(group).or_default() += people;
+            adjust(&mut self.groups, group, people);
+        }
+        for (group, people) in others.communes {
+            adjust(&mut self.communes, group, people);
         }
     }
 
@@ -57,11 +63,12 @@ impl Population {
 
     fn count(&mut self, person: &Person, people: i64) {
         let Some(group) = group(person) else { return };
-        let count = self.groups.entry(group).or_default();
-        *count += people;
-        if *count == 0 {
-            self.groups.remove(&group);
-        }
+        let commune = match person.permanent_residence.as_ref().map(units::communes_of) {
+            Some([only]) => Some(only.code),
+            _ => None,
+        };
+        adjust(&mut self.groups, group, people);
+        adjust(&mut self.communes, (group.territory, commune, group.gender), people);
     }
 
     /// The number of people.
@@ -71,6 +78,14 @@ impl Population {
 
     /// Builds a table, with ages as of the first day of `ages_on`.
     pub fn table(&self, ages_on: Month, by: &Grouping, figures: &Figures) -> Vec<StatisticsCount> {
+        let mut table = Table::new(by);
+        if by.uses_communes {
+            for (&(province, commune, gender), people) in &self.communes {
+                let cell = Cell { province, commune, gender, ..Cell::default() };
+                table.add(cell, figures.of_commune(&cell, u64::try_from(*people).unwrap_or_default()));
+            }
+            return table.counts();
+        }
         let mut cells: BTreeMap<Cell, u64> = BTreeMap::new();
         for (group, people) in &self.groups {
             let Group { territory: province, gender, born } = *group;
@@ -80,9 +95,17 @@ impl Population {
                 *cells.entry(cell).or_default() += u64::try_from(*people).unwrap_or_default();
             }
         }
-        let mut table = Table::new(by);
         cells.into_iter().for_each(|(cell, people)| table.add(cell, figures.of_cell(people)));
         table.counts()
+    }
+}
+
+/// Changes a count, and removes it if that makes it zero.
+fn adjust<K: Copy + Eq + Hash>(counts: &mut HashMap<K, i64>, group: K, people: i64) {
+    let count = counts.entry(group).or_default();
+    *count += people;
+    if *count == 0 {
+        counts.remove(&group);
     }
 }
 

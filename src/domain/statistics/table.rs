@@ -10,7 +10,7 @@ use dancu_proto::registry::{
 };
 
 use super::Month;
-use crate::units::Territory;
+use crate::units::{self, Territory};
 
 /// The lowest age of the last group, which includes all higher ages.
 pub(super) const LAST_AGE: u32 = 100;
@@ -37,7 +37,7 @@ pub enum Subject {
 pub enum Figures {
     /// Sums of rounded base cells.
     Published,
-    /// Exact counts, limited to these V34 provinces. Empty means all provinces.
+    /// Exact counts, limited to these V34 provinces and communes. Empty means no limit.
     Exact(Vec<String>),
     /// Like `Exact`, but base cells with fewer than ten people count as 0.
     Large(Vec<String>),
@@ -66,6 +66,23 @@ impl Figures {
         if *self == Self::Published { age / YEARS * YEARS } else { age }
     }
 
+    /// Whether the counts are limited to units among which is a commune. Only cells of communes can respect that.
+    fn is_of_communes(&self) -> bool {
+        matches!(self, Self::Exact(codes) | Self::Large(codes) if codes.iter().any(|code| units::commune(code).is_some()))
+    }
+
+    /// The count to report for the cell of a commune; 0 if it is not included. Except in the caller's own communes, `Large` counts are
+    /// rounded, or subtracting them from the count of a province would reveal the cells that count as 0.
+    pub(super) fn of_commune(&self, cell: &Cell, people: u64) -> u64 {
+        let is_own = matches!(self, Self::Exact(codes) | Self::Large(codes) if codes.iter().any(|code| Some(code.as_str()) == cell.commune));
+        match self {
+            _ if is_own => self.of_cell(people),
+            _ if !self.include(&[cell.province]) => 0,
+            Self::Exact(_) => people,
+            Self::Published | Self::Large(_) => Self::Published.of_cell(people),
+        }
+    }
+
     /// Whether a cell with any of these territories may be included in the response.
     pub(super) fn include(&self, territories: &[Territory]) -> bool {
         let (Self::Exact(provinces) | Self::Large(provinces)) = self else { return true };
@@ -79,6 +96,8 @@ impl Figures {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Grouping {
     by: Vec<StatisticsGroup>,
+    /// Whether the table is computed from the cells of communes, which have no ages and no events.
+    pub(super) uses_communes: bool,
     edition: UnitEdition,
 }
 
@@ -93,19 +112,21 @@ impl Grouping {
         subject: Subject,
         figures: &Figures,
     ) -> Result<Self, Rejection> {
-        use StatisticsGroup::{Age, Gender, Month, Province, Unspecified, YearOfAge};
+        use StatisticsGroup::{Age, Commune, Gender, Month, Province, Unspecified, YearOfAge};
         let mut groups = Vec::new();
         for (i, number) in by.iter().enumerate() {
             let refuse = |detail: Text| Err(reject(ErrorReason::FieldInvalid, format!("by[{i}]"), detail));
             let group = StatisticsGroup::try_from(*number).unwrap_or_default();
             match (group, subject) {
                 (Unspecified, _) => return refuse(api::UNKNOWN_VALUE),
-                (Age | YearOfAge, Subject::Events) => return refuse(api::STATISTICS_GROUP_ONLY_POPULATION),
+                (Age | YearOfAge | Commune, Subject::Events) => {
+                    return refuse(api::STATISTICS_GROUP_ONLY_POPULATION);
+                }
                 (Month, Subject::Population) => return refuse(api::STATISTICS_GROUP_ONLY_EVENTS),
                 (YearOfAge, _) if *figures == Figures::Published => {
                     return refuse(api::STATISTICS_GROUP_ONLY_EXACT);
                 }
-                (Province | Gender | Age | YearOfAge | Month, _) => {}
+                (Province | Commune | Gender | Age | YearOfAge | Month, _) => {}
             }
             let is_age = |group: &StatisticsGroup| matches!(group, Age | YearOfAge);
             if groups.contains(&group) || (is_age(&group) && groups.iter().any(is_age)) {
@@ -114,7 +135,13 @@ impl Grouping {
             groups.push(group);
         }
         let edition = if edition == UnitEdition::V63 { edition } else { UnitEdition::V34 };
-        Ok(Self { by: groups, edition })
+        let uses_communes = groups.contains(&Commune) || figures.is_of_communes();
+        if uses_communes
+            && (subject == Subject::Events || groups.contains(&Age) || groups.contains(&YearOfAge))
+        {
+            return Err(reject(ErrorReason::FieldInvalid, "by", api::STATISTICS_COMMUNE_ONLY_BY_GENDER));
+        }
+        Ok(Self { by: groups, uses_communes, edition })
     }
 
     /// The edition of provinces.
@@ -129,7 +156,11 @@ impl Grouping {
     /// The group of a base cell: the cell without the properties that are not grouped by.
     fn of(&self, cell: Cell) -> Cell {
         let province = |of: Territory| {
-            if self.has(StatisticsGroup::Province) { of.whole(self.edition) } else { Territory::NONE }
+            if self.has(StatisticsGroup::Province) || self.has(StatisticsGroup::Commune) {
+                of.whole(self.edition)
+            } else {
+                Territory::NONE
+            }
         };
         let age = match (self.has(StatisticsGroup::YearOfAge), self.has(StatisticsGroup::Age)) {
             (true, _) => cell.age,
@@ -140,6 +171,7 @@ impl Grouping {
             event: cell.event,
             month: cell.month.filter(|_| self.has(StatisticsGroup::Month)),
             province: province(cell.province),
+            commune: cell.commune.filter(|_| self.has(StatisticsGroup::Commune)),
             from: province(cell.from),
             gender: if self.has(StatisticsGroup::Gender) { cell.gender } else { Gender::Unspecified },
             age,
@@ -153,6 +185,8 @@ pub(super) struct Cell {
     pub event: PopulationEvent,
     pub month: Option<Month>,
     pub province: Territory,
+    /// The code of the commune.
+    pub commune: Option<&'static str>,
     pub from: Territory,
     pub gender: Gender,
     pub age: u32,
@@ -164,6 +198,7 @@ impl Default for Cell {
             event: PopulationEvent::Unspecified,
             month: None,
             province: Territory::NONE,
+            commune: None,
             from: Territory::NONE,
             gender: Gender::Unspecified,
             age: 0,
@@ -205,6 +240,11 @@ impl<'a> Table<'a> {
             age_from: cell.age,
             event: cell.event.into(),
             month: cell.month.map(Month::date),
+            commune: cell.commune.and_then(units::commune).map(|unit| StatisticsProvince {
+                code: unit.code.to_owned(),
+                edition: unit.edition.into(),
+                name: unit.name.to_owned(),
+            }),
         };
         self.counts.into_iter().map(count).collect()
     }

@@ -70,6 +70,7 @@
 //! * Province and district boundaries that moved before 2025. V63 is the list as of its last day.
 
 mod address;
+mod communes;
 mod former;
 mod named;
 mod names;
@@ -81,6 +82,8 @@ mod tests;
 use std::ops::Range;
 
 pub use address::{ADDRESS_FIELDS, Coverage, addresses, covers, in_edition};
+#[doc(hidden)]
+pub use communes::{commune, communes_of, has_moved, units_in};
 pub use former::covers_former;
 pub use named::{Named, Written, addressed, named, without};
 pub use names::{bearing, is_called};

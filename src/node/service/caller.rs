@@ -94,6 +94,9 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
     ("Credentials", RequiredRole::Agencies, &["ReadCredentials"]),
     ("EidAccount", RequiredRole::Writers, &["SetEidLevel", "LockEid", "UnlockEid"]),
     ("EidAccount", RequiredRole::Agencies, &["ReadEid", "UseEid"]),
+    ("ChangeRequests", RequiredRole::Writers, &["SubmitChangeRequest", "DecideChangeRequest"]),
+    ("ChangeRequests", RequiredRole::Agencies, &["GetChangeRequest", "ListChangeRequests"]),
+    ("Residents", RequiredRole::Agencies, &["ListResidents"]),
     ("Consent", RequiredRole::Writers, &["Grant", "Withdraw"]),
     ("Consent", RequiredRole::Agencies, &["Check", "List"]),
     (

@@ -50,11 +50,13 @@ pub(super) const WRITE_STREAM: &str = "PopulationRegistry/WriteStream";
 /// Metrics count each message of this stream.
 pub(super) const FOLLOW: &str = "ChangeFeed/Follow";
 /// Methods that read many people. Statistics do so in the background, and the others in `Call::run_batch`.
-pub(super) const BATCHES: [&str; 7] = [
+pub(super) const BATCHES: [&str; 9] = [
+    "ChangeRequests/ListChangeRequests",
     "DataAccess/ReadHousehold",
     "PopulationRegistry/BatchReadPersons",
     "PopulationRegistry/FindPersons",
     "PopulationRegistry/ReadPersonHistory",
+    "Residents/ListResidents",
     "Statistics/CountEvents",
     "Statistics/CountPopulation",
     "Verification/BatchVerify",

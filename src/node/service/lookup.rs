@@ -230,6 +230,11 @@ impl Lookup {
         refused
     }
 
+    /// The agency of the caller, once it has been identified.
+    pub fn agency_id(&self) -> &str {
+        self.asker.get().map_or("", |context| &context.agency_id)
+    }
+
     /// Returns a view of local state in the requested read mode, if the caller's permissions satisfy `need`. Policies are
     /// read from the same state, but consents are always read from the current state.
     ///

@@ -32,10 +32,13 @@ impl ConnectionContext {
     pub fn attribute(&self, context: &mut RequestContext) {
         context.officer_proven = self.officer.is_some();
         context.officer_name.clear();
+        context.officer_role.clear();
+        context.proposal = None;
         if let Some(officer) = &self.officer {
             context.agency_id = officer.agency.to_string();
             context.officer_id = officer.id.to_string();
             context.officer_name = officer.name.to_string();
+            context.officer_role = officer.role.to_string();
         }
     }
 }

@@ -2,6 +2,7 @@
 //! caller's permissions, and adds each person that it returns to the call's audit record. It reads people only through
 //! `records`, which hides protected data.
 
+mod communes;
 mod counts;
 mod directory;
 mod fetch;

@@ -13,12 +13,15 @@
 
 use std::sync::Arc;
 
+use dancu_domain::date::day_in_viet_nam;
+use dancu_domain::policy::Licence;
 use dancu_domain::policy::budget::digest_of_write;
 use dancu_domain::policy::refusal::{
     Attempt, Directory as _, Disclosed, disclose, disclose_check, is_guess, named, names_outsider,
 };
+use dancu_domain::protection::Veil;
 use dancu_proto::registry::write_outcome::Outcome;
-use dancu_proto::registry::{Atomicity, Rejection, RequestContext, WriteOutcome};
+use dancu_proto::registry::{Atomicity, RecordChange, Rejection, RequestContext, WriteOutcome};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, Reply, reply};
 use dancu_runtime::machine::{self, now_ms};
@@ -138,6 +141,9 @@ impl Call {
         let (mut told, wrong) =
             judged.map_err(|_| status::internal_bug("the thread of a refusal panicked"))??;
         record.add_people(&told.people);
+        if let Some(reply::Reply::Checked(checked)) = &reply.reply {
+            self.account_for_preview(&checked.changes, &licence, record).await?;
+        }
         let counted = self.charge(&licence, wrong).await?;
         for (position, people) in told.guesses {
             if let Some(until_ms) = people.iter().find_map(|uid| counted.refused.get(uid)) {
@@ -146,6 +152,31 @@ impl Call {
         }
         answer.outcomes_mut().iter_mut().zip(told.outcomes).for_each(|(outcome, told)| *outcome = told);
         Ok(answer)
+    }
+
+    /// A preview shows records, so it is audited and counted like a read of them.
+    async fn account_for_preview(
+        &self,
+        changes: &[RecordChange],
+        licence: &Licence,
+        record: &AccessRecordBuilder,
+    ) -> Result<(), Status> {
+        let shown = || changes.iter().filter_map(|change| change.before.as_ref());
+        let people: Vec<u64> = shown().map(|person| person.uid).collect();
+        record.add_people(&people.iter().copied().collect());
+        let today = day_in_viet_nam(now_ms());
+        for person in shown().filter(|person| Veil::of(person, &today).is_drawn()) {
+            record
+                .record()
+                .persons
+                .iter_mut()
+                .filter(|it| it.uid == person.uid)
+                .for_each(|it| it.through_protection = true);
+        }
+        if people.is_empty() || licence.daily_limits().is_empty() {
+            return Ok(());
+        }
+        self.count_reads(licence.daily_limits(), &people).await
     }
 }
 

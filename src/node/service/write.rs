@@ -8,11 +8,11 @@ use dancu_proto::registry::{
     Atomicity, CheckWriteRequest, CheckWriteResponse, CommitBatchRequest, CommitBatchResponse,
     RequestContext, Write, WriteOutcome, WriteResponse, Written,
 };
-use dancu_proto::store::WriteSet;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{CheckedWrite, Command, WriteSet};
 use dancu_runtime::tls::Principal;
-use futures::{FutureExt, TryFutureExt};
+use futures::FutureExt;
 use tonic::Status;
 
 use super::call::Call;
@@ -29,9 +29,14 @@ pub fn one<Q, F: FnOnce(Q) -> Result<Kind, Status>>(
 ) -> Result<impl Future<Output = Result<WriteResponse, Status>> + use<'_, Q, F>, Status> {
     let context = validated_context(call, context)?;
     let write = Write { write: Some(make(request)?) };
-    Ok(single(call, context, write, Op::Write)?.map_ok(|(written, revision)| WriteResponse {
-        meta: Some(call.meta_of_write(revision, written.record_revision)),
-        written: Some(written),
+    validate::write(&write)?;
+    Ok(decided(call, context, Op::Write(write)).map(|decided| {
+        let (mut outcomes, revision) = decided?;
+        let written = written(outcomes.pop(), revision)?;
+        Ok(WriteResponse {
+            meta: Some(call.meta_of_write(revision, written.record_revision)),
+            written: Some(written),
+        })
     }))
 }
 
@@ -39,26 +44,28 @@ pub fn one<Q, F: FnOnce(Q) -> Result<Kind, Status>>(
 pub async fn check(call: &Call, request: CheckWriteRequest) -> Result<CheckWriteResponse, Status> {
     let context = validated_context(call, request.context)?;
     let write = status::required(request.write, "write")?;
-    let (Written { changed, unusual, .. }, revision) = single(call, context, write, Op::CheckWrite)?.await?;
-    Ok(CheckWriteResponse { meta: Some(call.meta_of_write(revision, 0)), changed, unusual })
+    validate::write(&write)?;
+    let (context, op) = (Some(context), Some(Op::CheckWrite(write)));
+    let command = Box::new(Command { context, op, preview: request.preview, ..Command::default() });
+    let (CheckedWrite { outcome, needs_approval, changes }, revision) = match call.propose(command).await? {
+        (Reply::Write(outcome), revision) => {
+            (CheckedWrite { outcome: Some(outcome), ..CheckedWrite::default() }, revision)
+        }
+        (Reply::Checked(checked), revision) => (*checked, revision),
+        _ => return Err(status::internal_bug("the reply to a check has the wrong kind")),
+    };
+    let Written { changed, unusual, .. } = written(outcome, revision)?;
+    let meta = Some(call.meta_of_write(revision, 0));
+    call.sendable(CheckWriteResponse { meta, changed, unusual, needs_approval, changes }, "preview")
 }
 
-/// Validates a write, and returns a future that proposes it as the command `op`. A rejection becomes the error.
-fn single(
-    call: &Call,
-    context: RequestContext,
-    write: Write,
-    op: fn(Write) -> Op,
-) -> Result<impl Future<Output = Result<(Written, u64), Status>>, Status> {
-    validate::write(&write)?;
-    Ok(decided(call, context, op(write)).map(|decided| {
-        let (mut outcomes, revision) = decided?;
-        match outcomes.pop().and_then(|outcome| outcome.outcome) {
-            Some(Outcome::Written(written)) => Ok((written, revision)),
-            Some(Outcome::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
-            None => Err(status::internal_bug("a write has no outcome")),
-        }
-    }))
+/// The result of a single write. A rejection becomes the error.
+fn written(outcome: Option<WriteOutcome>, revision: u64) -> Result<Written, Status> {
+    match outcome.and_then(|outcome| outcome.outcome) {
+        Some(Outcome::Written(written)) => Ok(written),
+        Some(Outcome::Rejected(rejection)) => Err(status::rejected_at(&rejection, revision)),
+        None => Err(status::internal_bug("a write has no outcome")),
+    }
 }
 
 /// CommitBatch: applies several writes, with no other write in between.
@@ -88,24 +95,24 @@ pub fn decided(
     context: RequestContext,
     op: Op,
 ) -> impl Future<Output = Result<(Vec<WriteOutcome>, u64), Status>> {
-    let is_check = matches!(op, Op::CheckWrite(_));
     call.write(Some(context), op).map(move |written| {
         let (outcomes, revision) = match written? {
             (Reply::Write(outcome), revision) => (vec![outcome], revision),
             (Reply::WriteSet(set), revision) => (set.outcomes, revision),
             _ => return Err(status::internal_bug("the reply to a write has the wrong kind")),
         };
-        if let Caller::Known(Principal::Agency(agency)) = call.caller()
-            && !is_check
-        {
-            let written =
-                outcomes.iter().filter(|it| matches!(it.outcome, Some(Outcome::Written(_)))).count();
-            if written > 0 {
-                call.shared.metrics.agency_writes_total.add(agency, written as u64);
-            }
-        }
+        count(call, outcomes.iter().filter(|it| matches!(it.outcome, Some(Outcome::Written(_)))).count());
         Ok((outcomes, revision))
     })
+}
+
+/// Counts applied writes in the metric of the caller's agency.
+pub fn count(call: &Call, writes: usize) {
+    if let Caller::Known(Principal::Agency(agency)) = call.caller()
+        && writes > 0
+    {
+        call.shared.metrics.agency_writes_total.add(agency, writes as u64);
+    }
 }
 
 /// Validates the context of a write, checks it against the caller, and adds it to the span. Call this before examining the rest

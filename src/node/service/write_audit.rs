@@ -99,7 +99,7 @@ impl WriteAudit {
             }
             Ok(reply) => match reply.reply.as_ref()? {
                 reply::Reply::Rejected(why) => why.clone().into(),
-                kind @ (reply::Reply::Write(_) | reply::Reply::WriteSet(_)) => {
+                kind @ (reply::Reply::Write(_) | reply::Reply::WriteSet(_) | reply::Reply::Checked(_)) => {
                     let refused: Vec<_> =
                         reply.outcomes().iter().filter_map(WriteOutcome::rejection).collect();
                     let Some(first) = refused.first() else { return Some(record).filter(|_| is_answer) };

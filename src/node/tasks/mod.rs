@@ -15,6 +15,7 @@
 //! | `audit_copies` | serving audit logs to other nodes, and the lost parts of those of former members |
 //! | `receipts` | the key with which this node signs receipts for verification results |
 //! | `retention` | proposing the deletion of old record versions |
+//! | `resident_index` | indexing the residents of records that predate cluster version 5 |
 //! | `encryption` | rewriting files with the active data key |
 //! | `scrub` | a slow scan for corrupt table files |
 //! | `memory` | the gauges of the caches, and rechecking the projection |
@@ -36,6 +37,7 @@ pub(crate) mod fencing;
 pub(crate) mod memory;
 pub(crate) mod receipts;
 pub mod recovery;
+pub(crate) mod resident_index;
 pub mod restoration;
 pub(crate) mod retention;
 pub(crate) mod scrub;

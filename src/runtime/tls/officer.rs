@@ -12,6 +12,8 @@ pub struct Officer {
     pub id: Arc<str>,
     /// The full name; may be empty.
     pub name: Arc<str>,
+    /// The role, which selects among the agency's policies; may be empty.
+    pub role: Arc<str>,
 }
 
 /// Prints the staff ID and the name.
@@ -28,7 +30,19 @@ impl Officer {
     pub const NAME_CHARS: usize = 64;
 
     pub fn new(agency: &str, id: &str, name: &str) -> Self {
-        Self { agency: agency.into(), id: id.into(), name: name.into() }
+        Self { agency: agency.into(), id: id.into(), name: name.into(), role: "".into() }
+    }
+
+    /// The same officer with a role.
+    #[must_use]
+    pub fn with_role(self, role: &str) -> Self {
+        Self { role: role.into(), ..self }
+    }
+
+    /// True if the role has at most 40 characters from a to z, 0 to 9, '-' and '.', like the name of a policy.
+    pub fn has_valid_role(&self) -> bool {
+        self.role.len() <= 40
+            && self.role.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.'))
     }
 
     /// True if a request that states this officer agrees with the certificate: it states the staff ID, the name or nothing.
@@ -52,15 +66,18 @@ impl Officer {
         format!("{}+{}", self.agency, encode(&self.id))
     }
 
-    /// The part of the URI after the kind: `AGENCY:STAFF_ID:NAME`.
+    /// The part of the URI after the kind: `AGENCY:STAFF_ID:NAME`, and `:ROLE` if there is one. A release without roles rejects the
+    /// longer form, because no name contains a colon.
     pub(super) fn urn(&self) -> String {
-        format!("{}:{}:{}", self.agency, encode(&self.id), encode(&self.name))
+        let role = if self.role.is_empty() { String::new() } else { format!(":{}", encode(&self.role)) };
+        format!("{}:{}:{}{role}", self.agency, encode(&self.id), encode(&self.name))
     }
 
     pub(super) fn from_urn(urn: &str) -> Option<Self> {
         let (agency, rest) = urn.split_once(':')?;
-        let (id, name) = rest.split_once(':')?;
-        Some(Self::new(agency, &decode(id)?, &decode(name)?))
+        let (id, rest) = rest.split_once(':')?;
+        let (name, role) = rest.split_once(':').unwrap_or((rest, ""));
+        Some(Self::new(agency, &decode(id)?, &decode(name)?).with_role(&decode(role)?))
     }
 }
 

@@ -142,7 +142,11 @@ impl Principal {
     pub fn is_well_named(&self) -> bool {
         let (name, longest) = match self {
             Self::Node(name) => (name, 63),
-            Self::Officer(officer) if !officer.has_valid_id() || !officer.has_valid_name() => return false,
+            Self::Officer(officer)
+                if !officer.has_valid_id() || !officer.has_valid_name() || !officer.has_valid_role() =>
+            {
+                return false;
+            }
             Self::Officer(officer) => (&officer.agency, MAX_NAME),
             Self::Agency(name) | Self::Operator { name, .. } => (name, MAX_NAME),
         };
@@ -209,7 +213,9 @@ impl Principal {
                 Some(holder) => holders.push(holder),
                 // Skipping it could turn an officer's certificate into that of the whole agency.
                 None if uri.strip_prefix(URN).is_some_and(|rest| rest.starts_with("officer:")) => {
-                    return Err(format!("its officer is not of the form {URN}officer:AGENCY:STAFF_ID:NAME"));
+                    return Err(format!(
+                        "its officer is not of the form {URN}officer:AGENCY:STAFF_ID:NAME[:ROLE]"
+                    ));
                 }
                 None => {}
             }

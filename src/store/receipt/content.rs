@@ -98,6 +98,9 @@ pub struct Disclosed {
     /// The precision at which dates were compared.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub precision: String,
+    /// Whether the recorded value was under review.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub under_review: bool,
     /// The hash of the claim's disclosure.
     #[serde(rename = "_sd")]
     pub hashes: [String; 1],
@@ -114,8 +117,10 @@ pub struct AuditPosition {
 
 /// Converts the content of a receipt to its API message.
 pub fn attested(content: &Content) -> AttestedAnswer {
-    let verdict =
-        |told: &Disclosed| claim::verdict([&told.attribute, &told.verdict, &told.strength, &told.precision]);
+    let verdict = |told: &Disclosed| dancu_proto::registry::AttributeVerdict {
+        under_review: told.under_review,
+        ..claim::verdict([&told.attribute, &told.verdict, &told.strength, &told.precision])
+    };
     AttestedAnswer {
         node_id: content.node_id,
         time_ms: content.time_ms,

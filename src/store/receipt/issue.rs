@@ -94,9 +94,10 @@ impl Issuer {
         ];
         let mut verdicts = Vec::new();
         for (verdict, claimed) in statement.verdicts.iter().zip(statement.claims) {
+            let under_review = verdict.under_review;
             let [attribute, verdict, strength, precision] = claim::words(verdict);
             let hashes = [disclose(CLAIM, claim::claimed(claimed))?];
-            verdicts.push(Disclosed { attribute, verdict, strength, precision, hashes });
+            verdicts.push(Disclosed { attribute, verdict, strength, precision, under_review, hashes });
         }
         let mut values = Vec::new();
         for (name, value) in statement.values {

@@ -6,6 +6,8 @@ use std::cell::Cell;
 pub(crate) struct Counts {
     /// Lookups of a row, in the row cache or in RocksDB.
     pub lookups: usize,
+    /// Rows that an iterator has returned.
+    pub scanned_rows: usize,
     pub decoded_rows: usize,
     pub encoded_rows: usize,
     /// Row-carrying entries that were decoded.

@@ -63,6 +63,8 @@ pub enum Defect {
     UnveiledPast,
     /// A household lists the members whose whereabouts are protected.
     UnveiledHousehold,
+    /// A commune lists the residents whose whereabouts are protected.
+    UnveiledResidents,
     /// An unconfirmed copy fences the cluster that it came from, whose voters give way although they have a quorum.
     FencesProduction,
     /// A node is removed without stopping its reads and copying its audit log.
@@ -105,6 +107,7 @@ impl Defect {
             Self::TokenOfSurvivor => "token-of-survivor",
             Self::UnveiledPast => "unveiled-past",
             Self::UnveiledHousehold => "unveiled-household",
+            Self::UnveiledResidents => "unveiled-residents",
             Self::FencesProduction => "fences-production",
             Self::UndrainedRemoval => "undrained-removal",
             Self::StaleProjection => "stale-projection",

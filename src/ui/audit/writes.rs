@@ -37,6 +37,9 @@ pub(super) fn what(record: &AccessRecord, uid: u64) -> Option<String> {
 
 fn one(applied: &AppliedWrite) -> String {
     let kind = tr(action_name(applied.action()).unwrap_or_else(|| kind_name(applied.kind())));
+    if applied.kind() == WriteKind::ChangeRequest {
+        return kind.to_owned();
+    }
     let kind = match applied.protection() {
         ProtectionKind::Unspecified => kind.to_owned(),
         ProtectionKind::Whereabouts => localize(m::WriteOfWhereabouts { kind }),
@@ -70,6 +73,12 @@ fn action_name(action: WriteAction) -> Option<Text> {
         WriteAction::Lock => m::WRITE_ACTION_LOCK,
         WriteAction::Unlock => m::WRITE_ACTION_UNLOCK,
         WriteAction::DeclareMissing => m::WRITE_ACTION_DECLARE_MISSING,
+        WriteAction::Report => m::WRITE_ACTION_REPORT,
+        WriteAction::Propose => m::WRITE_ACTION_PROPOSE,
+        WriteAction::Accept => m::WRITE_ACTION_ACCEPT,
+        WriteAction::Correct => m::WRITE_ACTION_CORRECT,
+        WriteAction::Reject => m::WRITE_ACTION_REJECT,
+        WriteAction::Withdraw => m::WRITE_ACTION_WITHDRAW,
         WriteAction::Unspecified => return None,
     })
 }
@@ -103,6 +112,7 @@ pub(crate) fn kind_name(kind: WriteKind) -> Text {
         WriteKind::Recognition => m::WRITE_KIND_RECOGNITION,
         WriteKind::NationalityChange => m::WRITE_KIND_NATIONALITY_CHANGE,
         WriteKind::Deregistration => m::WRITE_KIND_DEREGISTRATION,
+        WriteKind::ChangeRequest => m::WRITE_KIND_CHANGE_REQUEST,
         WriteKind::Unspecified => m::WRITE_KIND_UNSPECIFIED,
     }
 }

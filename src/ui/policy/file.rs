@@ -51,6 +51,8 @@ impl File {
                 verify: permissions(&p.verify, &at("verify"), p.sensitive)?,
                 write: fields(&p.write, &at("write"), p.sensitive)?,
                 operations: operations(&p.operations, &at("operations"))?,
+                require_approval: approvals(&p.require_approval, &at("require_approval"))?,
+                roles: p.roles,
                 papers: papers(&p.papers, &at("papers"))?,
                 name: p.name,
                 law: p.law,
@@ -69,6 +71,8 @@ impl File {
             name: a.name,
             policies: a.policies,
             provinces: a.provinces,
+            communes: a.communes,
+            open_requests: a.open_requests,
             calls_per_day: a.calls_per_day,
             guesses_per_person: a.guesses_per_person,
             gateways: a.gateways,
@@ -124,6 +128,10 @@ struct FilePolicy {
     require_case: bool,
     #[serde(default)]
     people_per_officer_day: u32,
+    #[serde(default)]
+    require_approval: Vec<String>,
+    #[serde(default)]
+    roles: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -135,6 +143,10 @@ struct FileAgency {
     policies: Vec<String>,
     #[serde(default)]
     provinces: Vec<String>,
+    #[serde(default)]
+    communes: Vec<String>,
+    #[serde(default)]
+    open_requests: u32,
     #[serde(default)]
     calls_per_day: u64,
     #[serde(default)]
@@ -191,11 +203,17 @@ pub fn fields(words: &[String], at: &str, sensitive: bool) -> Result<Vec<i32>, F
 /// Parses operation names. The wildcard `*` excludes the operations that earlier versions do not know and that few agencies
 /// need: `statistics` reveals small groups of people across the country, `disclose_accesses` reveals what other agencies
 /// requested about a person, `token` is for agencies that work without personal ids, and `protect` and `see_protected` concern
-/// people at risk.
+/// people at risk. The operations for communes and change requests must be listed too.
 pub fn operations(words: &[String], at: &str) -> Result<Vec<i32>, Failure> {
-    use Operation::{DiscloseAccesses, Protect, SeeProtected, Statistics, Token};
-    let special = [Statistics, DiscloseAccesses, Token, Protect, SeeProtected];
-    numbers(words, at, |operation| !special.contains(&operation))
+    // These are the operations of the first release. All later ones must be listed.
+    numbers(words, at, |operation: Operation| operation <= Operation::Eid)
+}
+
+/// Parses the operations that require approval. The wildcard `*` stands for all that change records.
+fn approvals(words: &[String], at: &str) -> Result<Vec<i32>, Failure> {
+    numbers(words, at, |operation| {
+        (Operation::Create..=Operation::Eid).contains(&operation) || operation == Operation::Protect
+    })
 }
 
 /// Parses credential types. The wildcard `*` yields an empty list, which stands for all non-sensitive types, or for all types in

@@ -59,7 +59,7 @@ pub fn all_text(all: &ReadPoliciesResponse) -> String {
             agency.agency_id.clone(),
             agency.name.clone(),
             agency.policies.join(", "),
-            or(agency.provinces.join(", "), "all"),
+            or([&agency.provinces[..], &agency.communes].concat().join(", "), "all"),
             if agency.calls_per_day == 0 { "-".to_owned() } else { agency.calls_per_day.to_string() },
             if agency.suspended { format!("suspended: {}", agency.suspended_because) } else { String::new() },
         ]

@@ -19,7 +19,11 @@ pub type Line = (String, String);
 /// Describes the limits that apply to an agency regardless of its policies: provinces, daily quota, guess budget and gateways.
 pub fn limits(agency: &Agency) -> Vec<Line> {
     let whole = || tr(m::POLICY_WHOLE_COUNTRY).to_owned();
-    let provinces = if agency.provinces.is_empty() { whole() } else { provinces(&agency.provinces) };
+    let provinces = if agency.provinces.is_empty() && agency.communes.is_empty() {
+        whole()
+    } else {
+        provinces(&agency.provinces)
+    };
     let calls = match agency.calls_per_day {
         0 => tr(m::POLICY_NO_LIMIT).to_owned(),
         calls => calls.to_string(),
@@ -27,13 +31,21 @@ pub fn limits(agency: &Agency) -> Vec<Line> {
     let guesses = localize(m::PolicyGuessesPerPerson { count: budget::guesses_of(agency) });
     lines([
         (m::POLICY_PROVINCES, provinces),
+        (m::POLICY_COMMUNES, self::provinces(&agency.communes)),
         (m::POLICY_CALLS_PER_DAY, calls),
         (m::POLICY_GUESSES, guesses),
+        (
+            m::POLICY_OPEN_REQUESTS,
+            Some(agency.open_requests)
+                .filter(|limit| *limit > 0)
+                .map(|it| it.to_string())
+                .unwrap_or_default(),
+        ),
         (m::POLICY_GATEWAYS, agency.gateways.join(", ")),
     ])
 }
 
-/// Formats province codes as a list of names.
+/// Formats the codes of provinces or communes as a list of names.
 pub fn provinces(codes: &[String]) -> String {
     let name = |code: &String| {
         units::find(UnitEdition::V34, code).map_or_else(|| code.clone(), |unit| unit.name.to_owned())
@@ -52,6 +64,7 @@ pub fn policy(policy: &AccessPolicy, names: &Names) -> Vec<Line> {
         (m::POLICY_LABEL_LEGAL_BASES, bases(policy)),
         (m::POLICY_LABEL_PROCEDURES, list(policy.procedures.iter().map(|code| names.procedure(code)), "; ")),
         (m::POLICY_LABEL_CALLS_NEED, conditions(policy)),
+        (m::POLICY_LABEL_ROLES, policy.roles.join(", ")),
         (m::POLICY_LABEL_OFFICER_LIMIT, daily_limit(policy)),
         (m::POLICY_LABEL_READ, some_fields(&policy.read)),
         (m::POLICY_LABEL_VERIFY, attributes(&policy.verify)),
@@ -61,6 +74,10 @@ pub fn policy(policy: &AccessPolicy, names: &Names) -> Vec<Line> {
         (
             m::POLICY_LABEL_OPERATIONS,
             list(policy.operations().filter_map(describe_operation).map(localize), "; "),
+        ),
+        (
+            m::POLICY_LABEL_APPROVAL,
+            list(policy.require_approval().filter_map(describe_operation).map(localize), "; "),
         ),
         (m::POLICY_LABEL_WITHHELD, withheld),
         (m::POLICY_LABEL_LAW, policy.law.clone()),
@@ -173,6 +190,11 @@ fn describe_operation(operation: Operation) -> Option<Text> {
         Operation::Token => m::POLICY_OPERATION_TOKEN,
         Operation::Protect => m::POLICY_OPERATION_PROTECT,
         Operation::SeeProtected => m::POLICY_OPERATION_SEE_PROTECTED,
+        Operation::Report => m::POLICY_OPERATION_REPORT,
+        Operation::Review => m::POLICY_OPERATION_REVIEW,
+        Operation::Approve => m::POLICY_OPERATION_APPROVE,
+        Operation::ListResidents => m::POLICY_OPERATION_LIST_RESIDENTS,
+        Operation::Annulment => m::POLICY_OPERATION_ANNULMENT,
     })
 }
 
@@ -197,7 +219,7 @@ mod tests {
             "legal basis: law, contract\n",
             "may verify: full name (also without diacritics), birth date, gender",
             "verifications require: a living person with an active record\n",
-            "may also: check papers\n",
+            "may also: check papers; report suspected errors\n",
         ] {
             assert!(english.contains(part), "{english}");
         }

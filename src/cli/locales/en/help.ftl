@@ -120,7 +120,7 @@ help-link-personal-id = Personal id, 12 digits, active or cancelled
 
 ## dancu stats
 
-help-stats-by = Groups: province, gender (or sex), age in steps of five years, year-of-age; for events month
+help-stats-by = Groups: province, commune, gender (or sex), age in steps of five years, year-of-age; for events month
 help-stats-as-of = The first day of the month to count [default: of the present month]; with --exact any day, time or revision; with --events, count only what was registered before that month
 help-stats-events = Count births, deaths, marriages and moves between provinces, by the month in which they happened
 help-stats-from = The first month of events, for example 2026-01

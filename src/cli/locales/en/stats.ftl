@@ -10,7 +10,7 @@ stats-progress = counting: { $records } records read
 
 ## Invalid options
 
-stats-unknown-group = expected province, gender, age, year-of-age or month
+stats-unknown-group = expected province, commune, gender, age, year-of-age or month
 stats-events-by-age = events have no ages: with --events, --by takes province, gender and month
 stats-month-needs-events = --by month goes with --events
 stats-year-of-age-needs-exact = published figures have ages in steps of five years: use --by age; agencies with a licence for statistics can add --exact

@@ -119,7 +119,7 @@ help-link-personal-id = Số định danh, 12 chữ số, còn hiệu lực ho�
 
 ## dancu stats
 
-help-stats-by = Nhóm theo: province (tỉnh), gender (giới tính), age (nhóm năm tuổi), year-of-age (từng tuổi); với sự kiện: month (tháng)
+help-stats-by = Nhóm theo: province (tỉnh), commune, gender (giới tính), age (nhóm năm tuổi), year-of-age (từng tuổi); với sự kiện: month (tháng)
 help-stats-as-of = Ngày đầu của tháng cần thống kê [mặc định: tháng này]; với --exact là ngày, giờ hoặc phiên bản bất kỳ; với --events chỉ tính những gì đã đăng ký trước tháng đó
 help-stats-events = Đếm số trường hợp sinh, chết, kết hôn và chuyển tỉnh, theo tháng xảy ra
 help-stats-from = Tháng đầu của các sự kiện, ví dụ 2026-01

@@ -10,7 +10,7 @@ stats-progress = đang đếm: đã đọc { $records } hồ sơ
 
 ## Invalid options
 
-stats-unknown-group = cần `province`, `gender`, `age`, `year-of-age` hoặc `month`
+stats-unknown-group = cần `province`, `commune`, `gender`, `age`, `year-of-age` hoặc `month`
 stats-events-by-age = sự kiện không có nhóm tuổi: với --events, --by nhận `province`, `gender` và `month`
 stats-month-needs-events = `--by month` chỉ dùng cùng --events
 stats-year-of-age-needs-exact = số liệu công bố chỉ có nhóm 5 tuổi: hãy dùng `--by age`; cơ quan được cấp phép thống kê có thể thêm --exact

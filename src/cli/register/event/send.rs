@@ -4,16 +4,16 @@ use std::process::ExitCode;
 
 use dancu_client::ClientError;
 use dancu_forms::{Change, Inherited, cannot_check};
-use dancu_proto::registry::CheckWriteResponse;
+use dancu_proto::registry::{CheckWriteResponse, WriteResponse};
 use dancu_ui::answer::meta_json;
 use dancu_ui::language::{localize, tr};
 use dancu_ui::options::SHARED;
 use dancu_ui::output::Output;
-use dancu_ui::{Failure, json, words};
+use dancu_ui::{Failure, json, requests, words};
 use serde_json::json;
 
 use crate::m;
-use crate::register::Submit;
+use crate::register::{Submit, request};
 
 /// The options that determine how an event is sent.
 #[derive(clap::Args)]
@@ -33,15 +33,13 @@ impl SendOptions {
         if self.check {
             return check(self.submit, change, output).await;
         }
+        let response = self.submit.send(change.write()).await?;
         let mut inherited = None;
-        let recorded = self.submit.run(output, async |client, context| {
-            let response = change.send(client, context).await?;
-            if explains && !output.is_json() {
-                inherited = Inherited::read(client, change, &response).await;
-            }
-            Ok(response)
-        });
-        let code = recorded.await?;
+        if explains && !output.is_json() && response.written.is_some() {
+            let recorded = WriteResponse { meta: response.meta.clone(), written: response.written.clone() };
+            inherited = Inherited::read(&self.submit.sender.connect.client()?, change, &recorded).await;
+        }
+        let code = request::print(output, response)?;
         if let Some(inherited) = inherited {
             dancu_ui::errln!("{}", inherited.title());
             inherited.lines().iter().for_each(|(name, value)| dancu_ui::errln!("  {name}: {value}"));
@@ -52,15 +50,13 @@ impl SendOptions {
 
 /// Checks the change. The check has its own request id, so that `--request-id` remains usable for the write.
 async fn check(submit: Submit, change: &Change, output: &Output) -> Result<ExitCode, Failure> {
-    let client = submit.connect.client()?;
-    let mut context = client.context();
-    context.confirmed = submit.confirm.into_iter().map(Into::into).collect();
-    context.seen_revision = submit.seen;
-    let response = client.check_write(context, change.write()).await.map_err(failure)?;
+    let client = submit.sender.connect.client()?;
+    let response =
+        client.preview_write(submit.completed(client.context()), change.write()).await.map_err(failure)?;
     let as_json = || {
         let unusual: Vec<&str> = response.unusual().map(json::word).collect();
         let meta = response.meta.as_ref().map(meta_json);
-        json!({ "recorded": false, "would_change": response.changed, "unusual": unusual, "meta": meta })
+        json!({ "recorded": false, "would_change": response.changed, "unusual": unusual, "needs_approval": response.needs_approval, "changes": response.changes, "meta": meta })
     };
     output.result(as_json, || accepted(&response))
 }
@@ -78,5 +74,8 @@ fn accepted(response: &CheckWriteResponse) -> String {
     let outcome = localize(if response.changed { m::EVENT_CHECK_ACCEPTED } else { m::EVENT_CHECK_UNCHANGED });
     let warnings =
         response.unusual().map(|doubt| localize(m::EventCheckWarning { warning: words::doubt(doubt) }));
-    std::iter::once(outcome).chain(warnings).collect::<Vec<_>>().join("\n")
+    let approval = response.needs_approval.then(|| localize(m::EVENT_CHECK_NEEDS_APPROVAL));
+    let changes =
+        (!response.changes.is_empty()).then(|| format!("\n{}", requests::preview_text(&response.changes)));
+    std::iter::once(outcome).chain(warnings).chain(approval).chain(changes).collect::<Vec<_>>().join("\n")
 }

@@ -239,8 +239,11 @@ const EXCLUSIONS: [&[&str]; 4] =
     [&["unregistered", "stays-out"], &["other", "stays-out"], &["unregistered", "role"], &["other", "role"]];
 
 /// Options that have no form field, because the console sets them itself.
-const SET_BY_CONSOLE: [&str; 16] = [
+const SET_BY_CONSOLE: [&str; 19] = [
     "check",
+    "propose",
+    "corrects",
+    "evidence",
     "request_id",
     "confirm",
     "seen",

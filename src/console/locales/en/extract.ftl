@@ -25,16 +25,21 @@ extract-father = The father
 extract-spouse = The spouse
 extract-reference = Reference: { $reference }
 extract-revision = revision { $revision }
-extract-attested = Receipt { $number } (reference { $reference }) attests this section.
 extract-unverifiable = UNVERIFIABLE: no signed receipt could be obtained for this section, so it cannot be verified electronically.
 extract-issued = Read from the population register on { $time } by agency { $agency }
 extract-signature = (Signature and seal)
 
 ## The annex
-
-extract-annex = Annex to extract { $reference }: how to verify it
-extract-verify-file = For each receipt, scan its QR codes in order into one text file, or ask the issuing office for the file. Get the register's public keys from the register itself, not from the bearer of this paper. Then run:
-extract-verify-result = The command must report a genuine receipt, with the same reference and values as on this paper. The register may have changed since the date of issue.
-extract-receipt = Receipt { $number }
-extract-code = Receipt { $number }, code { $code } of { $count }
-extract-too-long = This receipt is too long to print. The issuing office provides it as a file.
+extract-code = QR code of this extract
+extract-code-use = Any office can check this extract: open “Check an extract” in its console, and scan this code.
+extract-too-long = This extract is too long for a QR code. To verify it, ask the issuing office for its receipt files.
+extract-unnamed = registered, not named in this extract
+check-title = Check an extract
+check-code = QR code of the extract
+check-code-help = Click here and scan the code, or paste its digits.
+check-submit = Check
+check-unreadable = This is not the complete code of an extract. Scan it again.
+check-forged = NOT GENUINE: the register did not sign this code as it is. Do not accept the extract.
+check-genuine = The register signed the values below for agency { $agency } on { $time }, with the reference { $reference }.
+check-compare = Compare every value with the paper: what is not shown here is not attested. The record may have changed since then.
+check-not-current = These values were read from an earlier state of the register, and may have been out of date when they were signed.

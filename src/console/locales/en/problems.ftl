@@ -54,3 +54,6 @@ reason-receipt-unavailable = this node cannot sign receipts at the moment
 reason-receipt-key-refused = the register rejected this node's key for receipts: tell its operator
 reason-feed-unknown = your agency has no feed with this name
 reason-other-cluster = this node belongs to another cluster: tell its operator
+reason-change-request-unknown = there is no such request, or it is not for your agency
+reason-change-request-state = the request is not in a state that allows this
+reason-change-request-limit = your agency has too many open requests

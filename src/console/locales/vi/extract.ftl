@@ -25,16 +25,21 @@ extract-father = Người cha
 extract-spouse = Vợ hoặc chồng
 extract-reference = Số: { $reference }
 extract-revision = phiên bản dữ liệu { $revision }
-extract-attested = Biên nhận { $number } (số { $reference }) xác nhận nội dung mục này.
 extract-unverifiable = KHÔNG XÁC MINH ĐƯỢC: không lấy được biên nhận có chữ ký số cho mục này nên không thể xác minh bằng phương tiện điện tử.
 extract-issued = Trích từ cơ sở dữ liệu dân cư lúc { $time }, mã cơ quan { $agency }
 extract-signature = (Ký tên, đóng dấu)
 
 ## The annex
-
-extract-annex = Phụ lục của bản trích xuất số { $reference }: cách xác minh
-extract-verify-file = Với mỗi biên nhận, hãy quét lần lượt các mã QR vào cùng một tệp văn bản, hoặc đề nghị cơ quan cấp gửi tệp. Hãy lấy khóa công khai từ chính cơ quan quản lý dữ liệu, không lấy từ người xuất trình. Sau đó chạy lệnh:
-extract-verify-result = Lệnh phải báo biên nhận là thật, có số và nội dung giống bản giấy này. Dữ liệu có thể đã thay đổi sau ngày cấp.
-extract-receipt = Biên nhận { $number }
-extract-code = Biên nhận { $number }, mã { $code }/{ $count }
-extract-too-long = Biên nhận này quá dài nên không in được. Cơ quan cấp sẽ cung cấp dưới dạng tệp.
+extract-code = Mã QR của bản trích xuất này
+extract-code-use = Mọi cơ quan đều kiểm tra được bản này: mở mục “Kiểm tra bản trích xuất” rồi quét mã.
+extract-too-long = Bản này quá dài nên không có mã QR. Để xác minh, hãy đề nghị cơ quan cấp gửi tệp biên nhận.
+extract-unnamed = có hồ sơ, không nêu tên trong bản này
+check-title = Kiểm tra bản trích xuất
+check-code = Mã QR trên bản trích xuất
+check-code-help = Bấm vào ô này rồi quét mã, hoặc dán dãy số của mã.
+check-submit = Kiểm tra
+check-unreadable = Đây không phải mã đầy đủ của một bản trích xuất. Hãy quét lại.
+check-forged = KHÔNG HỢP LỆ: cơ sở dữ liệu không ký nội dung mã này. Không chấp nhận bản trích xuất.
+check-genuine = Cơ sở dữ liệu đã ký các thông tin dưới đây cho cơ quan { $agency } lúc { $time }, số { $reference }.
+check-compare = Hãy đối chiếu từng thông tin với bản giấy: nội dung không có ở đây thì không được xác nhận. Hồ sơ có thể đã thay đổi sau thời điểm đó.
+check-not-current = Các thông tin này được đọc từ trạng thái cũ của cơ sở dữ liệu, có thể đã lỗi thời ngay khi ký.

@@ -54,3 +54,6 @@ reason-receipt-unavailable = nút này hiện không ký được biên nhận
 reason-receipt-key-refused = hệ thống đã từ chối khóa ký biên nhận của nút này: hãy báo cho người vận hành
 reason-feed-unknown = cơ quan của bạn không có nguồn cấp dữ liệu nào mang tên này
 reason-other-cluster = nút này thuộc một cụm khác: hãy báo cho người vận hành
+reason-change-request-unknown = không có yêu cầu này, hoặc yêu cầu không thuộc cơ quan của bạn
+reason-change-request-state = trạng thái của yêu cầu không cho phép thao tác này
+reason-change-request-limit = cơ quan của bạn có quá nhiều yêu cầu đang mở

@@ -39,6 +39,8 @@ pub enum Subject {
     People,
     /// Like `People`, but also by gender and age.
     Ages,
+    /// Like `People`, but by commune.
+    Communes,
     /// Births, deaths, marriages and moves in the month, as registered before the start of `as_of`.
     Events { as_of: Month },
 }
@@ -214,9 +216,13 @@ impl CountQuery {
         options: ReadOptions,
         exact: bool,
     ) -> Result<Result<Counts, u64>, ClientError> {
-        use StatisticsGroup::{Age, Gender, Province};
+        use StatisticsGroup::{Age, Commune, Gender, Province};
         let options = Some(ReadOptions { unit_edition: self.edition.into(), ..options });
-        let by: &[_] = if self.subject == Subject::Ages { &[Province, Gender, Age] } else { &[Province] };
+        let by: &[_] = match self.subject {
+            Subject::Ages => &[Province, Gender, Age],
+            Subject::Communes => &[Commune],
+            _ => &[Province],
+        };
         let by = by.iter().map(|group| (*group).into()).collect();
         let request = CountPopulationRequest { options, by, exact, ..CountPopulationRequest::default() };
         let answer = client.count_population(request).await?;
@@ -237,13 +243,18 @@ pub async fn add_current_counts(console: &Console, month: Month, edition: UnitEd
     if !console.roles.agency {
         return;
     }
-    match with_timeout(query.fetch_today(&console.client)).await {
-        Ok(Ok(counts)) if !counts.is_empty() => {
-            found.answers.insert(query, counts);
-            found.is_of_today = true;
+    for query in [query, CountQuery { subject: Subject::Communes, ..query }] {
+        if !found.answers.contains_key(&query) {
+            continue;
         }
-        Ok(Err(records)) => found.counting = Some(records),
-        // Without that permission, the page shows what everyone may see.
-        Ok(Ok(_)) | Err(_) => {}
+        match with_timeout(query.fetch_today(&console.client)).await {
+            Ok(Ok(counts)) if !counts.is_empty() => {
+                found.answers.insert(query, counts);
+                found.is_of_today = true;
+            }
+            Ok(Err(records)) => found.counting = Some(records),
+            // Without that permission, the page shows what everyone may see.
+            Ok(Ok(_)) | Err(_) => {}
+        }
     }
 }

@@ -36,9 +36,13 @@ pub struct Chart {
 /// Builds one chart from the statistics.
 type Draw = fn(&Summary) -> Chart;
 
+/// The name of the chart that exists only for a province.
+pub const COMMUNES: &str = "communes";
+
 /// The charts in page order, each with the name of its CSV file.
-pub const CHARTS: [(&str, Draw); 7] = [
+pub const CHARTS: [(&str, Draw); 8] = [
     ("provinces", provinces),
+    (COMMUNES, communes),
     ("ages", ages),
     ("births-deaths", births_and_deaths),
     ("growth", growth),
@@ -82,6 +86,30 @@ fn provinces(summary: &Summary) -> Chart {
     let figures = provinces.iter().map(|(unit, of)| (unit.code, of.measure()));
     let figures: HashMap<&str, Option<i64>> = figures.collect();
     Chart { drawing: Some(map_of(choice, &title, &figures)), title, sheet }
+}
+
+/// The selected province, opened into a tile for each commune.
+fn communes(summary: &Summary) -> Chart {
+    let title = localize(m::CommunesTitle { province: summary.choice.province.map_or("", |unit| unit.name) });
+    let named =
+        |(name, people): (Option<&str>, u64)| (name.unwrap_or(tr(m::COMMUNES_UNKNOWN)).to_owned(), people);
+    let communes: Option<Vec<_>> = summary.communes().map(|all| all.into_iter().map(named).collect());
+    let rows =
+        communes.iter().flatten().map(|(name, people)| vec![Cell::Text(name.clone()), Cell::Number(*people)]);
+    let sheet = Sheet { header: vec![tr(m::COMMUNES_COLUMN), tr(m::COLUMN_PEOPLE)], rows: rows.collect() };
+    let drawing = communes.map(|communes| {
+        let signed = |people: u64| i64::try_from(people).unwrap_or(i64::MAX);
+        let (steps, text) = (Steps::of(communes.iter().map(|(_, people)| signed(*people))), |it| Measure::People.text(it));
+        html! {
+            div.map.communes {
+                @for (name, people) in &communes {
+                    div class={ "tile step-" (steps.step(signed(*people))) } { span { (name) } " " b { (text(signed(*people))) } }
+                }
+            }
+            (steps.legend(text))
+        }
+    });
+    Chart { title, drawing, sheet }
 }
 
 /// Renders the map of the selected measure. `figures` is keyed by province code.

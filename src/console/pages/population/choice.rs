@@ -110,7 +110,8 @@ impl Choice {
         let question = |subject, month| CountQuery { subject, month, edition: self.edition };
         let of_month = |month| [question(Subject::People, month), question(self.events(), month)];
         let year = self.year().into_iter().rev().flat_map(of_month);
-        std::iter::once(question(Subject::Ages, self.month)).chain(year).collect()
+        let communes = self.province.map(|_| question(Subject::Communes, self.month));
+        std::iter::once(question(Subject::Ages, self.month)).chain(communes).chain(year).collect()
     }
 }
 

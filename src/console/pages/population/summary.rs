@@ -41,6 +41,22 @@ impl Summary<'_> {
         Some(sum(counts?, |count| self.includes(count.province.as_ref())))
     }
 
+    /// The communes of the selected province with their populations, largest first. People whose commune is not known have no name.
+    pub fn communes(&self) -> Option<Vec<(Option<&str>, u64)>> {
+        let counts =
+            self.counts(Subject::Communes, self.choice.month).filter(|_| self.choice.province.is_some())?;
+        let mut people = std::collections::BTreeMap::<_, u64>::new();
+        for count in counts.iter().filter(|count| self.includes(count.province.as_ref())) {
+            *people
+                .entry(count.commune.as_ref().map(|it| (it.name.as_str(), it.code.as_str())))
+                .or_default() += count.people;
+        }
+        let mut communes: Vec<_> =
+            people.into_iter().map(|(commune, people)| (commune.map(|it| it.0), people)).collect();
+        communes.sort_by_key(|(name, people)| (name.is_none(), std::cmp::Reverse(*people)));
+        Some(communes)
+    }
+
     /// Population growth from `month` to the selected month.
     pub fn growth_since(&self, month: Month) -> Option<i64> {
         grown(self.people(self.choice.month)?, self.people(month)?)

@@ -100,7 +100,8 @@ fn page_shows_all_figures() {
         assert!(vietnamese.contains(text), "{text} is missing in {vietnamese}");
     }
     for page in [english, vietnamese] {
-        assert_eq!(page.matches(".csv?").count(), CHARTS.len(), "each chart has its table");
+        // The communes are shown only for a province.
+        assert_eq!(page.matches(".csv?").count(), CHARTS.len() - 1, "each chart has its table");
         assert!(!page.contains("<Huế>") && !page.contains(" style=") && page.len() < 100_000, "{page}");
     }
 }

@@ -11,7 +11,7 @@ use dancu_ui::time::local_date;
 use maud::{Markup, html};
 
 use super::cache::is_retryable;
-use super::charts::{CHARTS, Chart, link};
+use super::charts::{CHARTS, COMMUNES, Chart, link};
 use super::choice::{self, Choice};
 use super::summary::{Summary, difference};
 use crate::frame::Content;
@@ -40,7 +40,8 @@ pub fn page(summary: &Summary, present: Month) -> Content {
     };
     // Empty charts are hidden, except that they keep a placeholder while results are still missing.
     let is_whole = found.counting.is_none() && found.problem.is_none();
-    let charts = CHARTS.map(|(name, chart)| (name, chart(summary)));
+    let charts = CHARTS.into_iter().filter(|(name, _)| *name != COMMUNES || choice.province.is_some());
+    let charts = charts.map(|(name, chart)| (name, chart(summary)));
     let body = html! {
         (form(choice, present))
         (state(summary))

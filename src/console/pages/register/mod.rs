@@ -7,7 +7,9 @@
 //! | documents.rs | a person's documents, and whether a scanned card is in force |
 //! | asked.rs | the list of who accessed a person's data |
 //! | event/ | the form for a life event, its confirmation page and its result |
-//! | extract/ | extracts to hand over, with their receipts |
+//! | extract/ | extracts to hand over, and the check of another office's extract |
+//! | desk/ | the queues of change requests, and the page of each |
+//! | changes.rs | what a write would change |
 //! | context.rs | who makes the calls and why: the officer, the purpose and the legal basis |
 //! | field.rs | one form field, and the error summary |
 //! | people.rs | looks up the people whom a page mentions, and shows their standing |
@@ -21,7 +23,9 @@
 //! dot, so that the two cannot collide.
 
 mod asked;
+mod changes;
 mod context;
+pub mod desk;
 mod documents;
 mod event;
 mod extract;
@@ -64,6 +68,9 @@ const EXTRACT: &str = "/register/extract";
 /// An extract.
 const PAPER: &str = "/register/paper";
 
+/// The check of an extract.
+const CHECK: &str = "/register/check";
+
 /// The accesses to a person's data.
 const ASKED: &str = "/register/asked";
 
@@ -76,6 +83,8 @@ pub struct Results {
     card: Option<documents::CardCheck>,
     /// An extract. Another read would produce another receipt and reference.
     extract: Option<Arc<extract::Extract>>,
+    /// The step of a change request that led to the page.
+    step: desk::Outcome,
 }
 
 pub fn routes() -> Router<Arc<Console>> {
@@ -87,6 +96,7 @@ pub fn routes() -> Router<Arc<Console>> {
         .route(ASKED, get(asked::show).post(visits::open))
         .route(EXTRACT, get(extract::show_form).post(visits::open))
         .route(PAPER, get(extract::show).post(visits::open))
+        .route(CHECK, get(extract::check::show).post(visits::open))
         .route("/register/paper/receipt/{number}", get(extract::download))
         .route("/register/event/{kind}", get(event::show_form).post(event::submit))
         .route("/register/event/{kind}/check", get(event::show_review))

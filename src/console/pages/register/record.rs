@@ -92,21 +92,25 @@ pub fn body(context: &Context, record: &Record, relatives: &People, card: Option
     let (key, how) = (format!("uid={}", person.uid), resolution_text(resolution));
     let (standing, today) = (people::standing_of(answer.standing(), person), time::today());
     let seen = answer.meta.as_ref().map_or(0, |meta| meta.revision);
+    let disputed: Vec<String> = answer.under_review().map(words::in_words).collect();
     html! {
         (people::banner("", standing))
         (people::protections(person))
         (stale_read_warning(answer.meta.as_ref()))
         @if !how.is_empty() { p.finding.warning.sentence { (how) } }
+        @if !disputed.is_empty() { p.finding.warning { (localize(m::RecordUnderReview { fields: disputed.join(", ") })) } }
         div.card {
-            h2 { (people::display_name(person)) }
-            form.actions method="post" action=(HISTORY) {
-                (context.hidden()) (hidden("key", &key))
-                @if !person.residence_file_no.is_empty() { button.second formaction=(HOUSEHOLD) { (tr(m::HOUSEHOLD_TITLE)) } }
-                button.second { (tr(m::RECORD_SHOW_HISTORY)) }
-                button.second formaction=(ASKED) { (tr(m::RECORD_ACCESSES)) }
-                button.second formaction=(EXTRACT) { (tr(m::EXTRACT_TITLE)) }
-            }
+            h2.person { (people::display_name(person)) }
+            @if !person.personal_id.is_empty() { p.quiet { (words::name("personal_id")) " " (person.personal_id) } }
             (buttons::of(&Subject { person, standing, resolution, relatives, card, today }, context, seen))
+            form.links method="post" action=(HISTORY) {
+                (context.hidden()) (hidden("key", &key))
+                @if !person.residence_file_no.is_empty() { button.link formaction=(HOUSEHOLD) { (tr(m::HOUSEHOLD_TITLE)) } }
+                button.link { (tr(m::RECORD_SHOW_HISTORY)) }
+                button.link formaction=(ASKED) { (tr(m::RECORD_ACCESSES)) }
+                button.link formaction=(EXTRACT) { (tr(m::EXTRACT_TITLE)) }
+                button.link formaction=(super::desk::REPORT) { (tr(m::REPORT_TITLE)) }
+            }
         }
         form method="post" action=(PERSON) { (context.hidden()) (groups(person, withheld, relatives)) }
         (documents::list(person, withheld, standing, &today))

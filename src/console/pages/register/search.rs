@@ -28,8 +28,7 @@ use crate::pages::visits::{self, VisitRequest};
 use crate::pages::{captioned, problem};
 
 /// Fields that may distinguish people with the same name. The results show those that differ.
-const DISTINGUISHING_FIELDS: [&str; 6] =
-    ["gender", "personal_id", "old_id_numbers", "place_of_origin", "birth_place", "other_names"];
+const DISTINGUISHING_FIELDS: [&str; 4] = ["old_id_numbers", "place_of_origin", "birth_place", "other_names"];
 
 /// Results per page.
 const PAGE_SIZE: u32 = 50;
@@ -167,16 +166,18 @@ fn render(
         let body = html! {
             (field::summary(&mistakes, groups.iter().flat_map(|(_, fields)| fields)))
             (found())
-            form.card.column method="post" action=(TAB.path) {
+            form.card method="post" action=(TAB.path) {
                 (visits::origin(key))
+                div.columns {
                 @for (legend, fields) in &groups {
                     fieldset {
                         legend { (tr(*legend)) }
                         @for it in fields { (field::shown(it, 0, visit.typed().get(&it.name), &mistakes)) }
                     }
                 }
+                }
                 (context.fields(false, &mistakes))
-                p.actions { button { (tr(m::SEARCH_SUBMIT)) } }
+                p.actions { button { (tr(m::SEARCH_SUBMIT)) } a.button.second href=(super::CHECK) { (tr(m::CHECK_TITLE)) } }
             }
             div.card { (buttons::all(&context)) }
         };
@@ -203,7 +204,9 @@ fn groups() -> [(Text, Vec<Field>); 2] {
 pub fn results(entries: &FormData, context: &Context, found: &FindPersonsResponse) -> Markup {
     let records = found.persons.iter().map(|found| fields(&found.person.clone().unwrap_or_default()));
     let records: Vec<Map<String, Value>> = records.collect();
-    let columns = ["birth_date", "permanent_residence"].into_iter().chain(differing_fields(&records));
+    let columns = ["birth_date", "gender", "personal_id", "permanent_residence"]
+        .into_iter()
+        .chain(differing_fields(&records));
     // A field that the agency may not read gets no column.
     let columns: Vec<&str> =
         columns.filter(|it| records.iter().any(|record| record.contains_key(*it))).collect();
@@ -245,11 +248,11 @@ pub fn results(entries: &FormData, context: &Context, found: &FindPersonsRespons
     }
 }
 
-/// Up to four fields in which these people differ.
+/// Up to two further fields in which these people differ.
 fn differing_fields(records: &[Map<String, Value>]) -> impl Iterator<Item = &'static str> {
     let differs = |field: &&str| records.iter().any(|record| record.get(*field) != records[0].get(*field));
     let differing: Vec<&str> = DISTINGUISHING_FIELDS.into_iter().filter(differs).collect();
-    differing.into_iter().take(4)
+    differing.into_iter().take(2)
 }
 
 #[cfg(test)]
@@ -293,9 +296,9 @@ mod tests {
     #[test]
     fn only_differences_between_namesakes_are_shown() {
         let record = |id: &str| {
-            serde_json::json!({ "gender": "female", "personal_id": id }).as_object().cloned().unwrap()
+            serde_json::json!({ "other_names": ["Bé"], "old_id_numbers": [id] }).as_object().cloned().unwrap()
         };
-        assert_eq!(differing_fields(&[record("1"), record("2")]).collect::<Vec<_>>(), ["personal_id"]);
+        assert_eq!(differing_fields(&[record("1"), record("2")]).collect::<Vec<_>>(), ["old_id_numbers"]);
         assert_eq!(differing_fields(&[record("1")]).count() + differing_fields(&[]).count(), 0);
     }
 }

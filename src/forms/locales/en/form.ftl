@@ -22,7 +22,7 @@ conflict-partners = name two people: each has a record, or one has a name alone;
 value-invalid-personal-id = expected a personal id of 12 digits
 value-invalid-gender = expected nam, nữ, male, female
 value-invalid-role = expected chủ hộ, vợ, chồng, con, bố, mẹ .. or head, spouse, child, parent ..
-value-invalid-place = expected 3 digits, as in 001, or the name of a province before July 2025
+value-invalid-place = expected a commune with its province, the name of a province before July 2025, or 3 digits, as in 001
 
 ## Remarks about a change
 
@@ -52,3 +52,4 @@ inherited-title = Filled in by the register
 inherited-nothing = not recorded
 inherited-unreadable = The values that the child inherited could not be read. Please check the child's record.
 value-invalid-fact-number = must be a whole number from 1
+value-invalid-commune = expected a commune as it is today: its 5-digit code, or its name and province

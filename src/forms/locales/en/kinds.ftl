@@ -10,9 +10,9 @@ part-role-help = The role towards a new head of the household; needed if the hou
 part-role-label = The role towards a new head of the household; needed if the household has one
 part-stays-out-help = The person does not return to the household
 part-stays-out-label = The person does not return to the household
-part-place-help = Generate a personal id for this place of birth registration: 3 digits, or the name of the province
+part-place-help = Generate a personal id for this place of birth registration: a commune, a province or 3 digits
 part-place-label = Generate a personal id for this place of birth registration
-part-place-hint = 3 digits, or the name of the province
+part-place-hint = for example "phường Hoàn Kiếm, Hà Nội"; or a province, or 3 digits
 
 ## dancu event birth
 
@@ -149,9 +149,9 @@ correct-document-hint = for example "TLCC 12/2026"
 number-title = Issue a personal id to a person who has none
 number-id-help = The person who has no personal id: a CMND number or uid=NUMBER
 number-id-label = The person who has no personal id
-number-place-help = The place of birth registration: 3 digits, or the name of the province
+number-place-help = The place of birth registration: a commune, a province or 3 digits
 number-place-label = The place of birth registration
-number-place-hint = 3 digits, or the name of the province
+number-place-hint = for example "phường Hoàn Kiếm, Hà Nội"; or a province, or 3 digits
 
 ## dancu event contact
 

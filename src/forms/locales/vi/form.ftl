@@ -22,7 +22,7 @@ conflict-partners = hãy nhập đúng hai người: cả hai có hồ sơ, ho�
 value-invalid-personal-id = hãy nhập số định danh cá nhân gồm 12 chữ số
 value-invalid-gender = hãy nhập nam hoặc nữ
 value-invalid-role = hãy nhập chủ hộ, vợ, chồng, con, bố, mẹ ..
-value-invalid-place = hãy nhập 3 chữ số, ví dụ 001, hoặc tên tỉnh trước tháng 7/2025
+value-invalid-place = hãy nhập xã, phường kèm tên tỉnh, tên tỉnh trước tháng 7/2025, hoặc 3 chữ số, ví dụ 001
 
 ## Remarks about a change
 
@@ -52,3 +52,4 @@ inherited-title = Thông tin do hệ thống tự điền
 inherited-nothing = chưa có thông tin
 inherited-unreadable = Không đọc được những thông tin lấy theo cha mẹ. Hãy kiểm tra hồ sơ của trẻ.
 value-invalid-fact-number = phải là số nguyên từ 1 trở lên
+value-invalid-commune = hãy nhập xã, phường theo danh mục hiện hành: mã 5 chữ số, hoặc tên kèm tên tỉnh

@@ -10,9 +10,9 @@ part-role-help = Mối quan hệ với chủ hộ mới; cần chọn nếu hộ
 part-role-label = Mối quan hệ với chủ hộ mới; cần chọn nếu hộ đã đổi chủ hộ
 part-stays-out-help = Không trở lại hộ
 part-stays-out-label = Không trở lại hộ
-part-place-help = Nơi đăng ký khai sinh, để cấp số định danh cá nhân: 3 chữ số hoặc tên tỉnh
+part-place-help = Nơi đăng ký khai sinh, để cấp số định danh cá nhân: xã, phường, tên tỉnh hoặc 3 chữ số
 part-place-label = Nơi đăng ký khai sinh, để cấp số định danh cá nhân
-part-place-hint = 3 chữ số hoặc tên tỉnh
+part-place-hint = ví dụ "phường Hoàn Kiếm, Hà Nội"; hoặc tên tỉnh, hoặc 3 chữ số
 
 ## dancu event birth
 
@@ -149,9 +149,9 @@ correct-document-hint = ví dụ "TLCC 12/2026"
 number-title = Cấp số định danh cá nhân
 number-id-help = Người chưa có số định danh: số CMND hoặc uid=SỐ
 number-id-label = Người chưa có số định danh
-number-place-help = Nơi đăng ký khai sinh: 3 chữ số hoặc tên tỉnh
+number-place-help = Nơi đăng ký khai sinh: xã, phường, tên tỉnh hoặc 3 chữ số
 number-place-label = Nơi đăng ký khai sinh
-number-place-hint = 3 chữ số hoặc tên tỉnh
+number-place-hint = ví dụ "phường Hoàn Kiếm, Hà Nội"; hoặc tên tỉnh, hoặc 3 chữ số
 
 ## dancu event contact
 

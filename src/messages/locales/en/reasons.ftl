@@ -49,3 +49,7 @@ reason-feed_unknown = feed unknown
 reason-revision_lost = revision lost
 reason-recovery_unconfirmed = recovery unconfirmed
 reason-other_cluster = other cluster
+reason-approval_required = approval required
+reason-change_request_unknown = change request unknown
+reason-change_request_state = change request state
+reason-change_request_limit = change request limit

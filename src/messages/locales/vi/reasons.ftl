@@ -49,3 +49,7 @@ reason-feed_unknown = không có nguồn cấp nào mang tên này
 reason-revision_lost = trạng thái này đã mất khi khôi phục cơ sở dữ liệu
 reason-recovery_unconfirmed = cơ sở dữ liệu vừa được khôi phục và người vận hành chưa mở lại
 reason-other_cluster = nút này thuộc một cụm khác
+reason-approval_required = việc này cần được phê duyệt
+reason-change_request_unknown = không có yêu cầu này
+reason-change_request_state = trạng thái của yêu cầu không cho phép thao tác này
+reason-change_request_limit = có quá nhiều yêu cầu đang mở

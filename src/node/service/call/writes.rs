@@ -39,8 +39,19 @@ impl Call {
         op: Op,
     ) -> impl Future<Output = Result<(reply::Reply, u64), Status>> {
         // Boxed before the future exists, because each level of futures would otherwise hold its own copy of the command.
-        let mut command = Box::new(Command { context, op: Some(op), ..Command::default() });
-        if !command.writes().is_empty() {
+        self.propose(Box::new(Command { context, op: Some(op), ..Command::default() }))
+    }
+
+    /// Like [`Call::write`], for a command with further options.
+    ///
+    /// # Errors
+    /// As [`Call::write`].
+    pub(in crate::service) fn propose(
+        &self,
+        mut command: Box<Command>,
+    ) -> impl Future<Output = Result<(reply::Reply, u64), Status>> {
+        let is_request = matches!(command.op, Some(Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_)));
+        if is_request || !command.writes().is_empty() {
             command.sender = Some(self.connection.sender(self.method));
         }
         self.applied(command).map(|applied| {

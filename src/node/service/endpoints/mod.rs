@@ -69,6 +69,7 @@ macro_rules! answer {
 
 mod access;
 mod audit;
+mod change_requests;
 mod cluster;
 mod consent;
 mod credentials;
@@ -77,6 +78,7 @@ mod health;
 mod policy;
 mod receipts;
 pub(crate) mod registry;
+mod residents;
 pub(super) mod statistics;
 mod uin;
 mod units;
@@ -91,12 +93,14 @@ use dancu_proto::cluster::cluster_admin_server::ClusterAdminServer;
 use dancu_proto::registry::admin_units_server::AdminUnitsServer;
 use dancu_proto::registry::audit_server::AuditServer;
 use dancu_proto::registry::change_feed_server::ChangeFeedServer;
+use dancu_proto::registry::change_requests_server::ChangeRequestsServer;
 use dancu_proto::registry::consent_server::ConsentServer;
 use dancu_proto::registry::credentials_server::CredentialsServer;
 use dancu_proto::registry::data_access_server::DataAccessServer;
 use dancu_proto::registry::eid_account_server::EidAccountServer;
 use dancu_proto::registry::policy_server::PolicyServer;
 use dancu_proto::registry::population_registry_server::PopulationRegistryServer;
+use dancu_proto::registry::residents_server::ResidentsServer;
 use dancu_proto::registry::statistics_server::StatisticsServer;
 use dancu_proto::registry::uin_management_server::UinManagementServer;
 use dancu_proto::registry::verification_server::VerificationServer;
@@ -140,8 +144,17 @@ pub(super) fn all(shared: &Arc<Shared>) -> Result<Dispatcher, ServeError> {
     }
     add!(PopulationRegistryServer VerificationServer DataAccessServer UinManagementServer CredentialsServer);
     add!(EidAccountServer PolicyServer ChangeFeedServer StatisticsServer ConsentServer AuditServer);
-    add!(AdminUnitsServer ClusterAdminServer);
+    add!(ChangeRequestsServer ResidentsServer AdminUnitsServer ClusterAdminServer);
     Ok(calls)
+}
+
+/// The size of a page, given the default and the maximum.
+fn page_size(limit: u32, (default, max): (usize, usize)) -> Result<usize, tonic::Status> {
+    match limit as usize {
+        0 => Ok(default),
+        limit if limit <= max => Ok(limit),
+        _ => Err(super::status::invalid("limit", dancu_messages::api::AtMost { max })),
+    }
 }
 
 /// Builds the reflection service for the client listener. It omits the peer protocol, which has a separate listener. Of the two

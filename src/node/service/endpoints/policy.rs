@@ -79,8 +79,9 @@ async fn explained(call: &Call, mut request: ExplainRequest) -> Result<ExplainRe
     if agency.is_empty() {
         return Err(status::invalid("context.agency_id", api::EXPLAIN_AGENCY_REQUIRED));
     }
-    if call.connection.officer.is_some() {
-        request.context.get_or_insert_default().officer_proven = true;
+    if let Some(officer) = &call.connection.officer {
+        let context = request.context.get_or_insert_default();
+        (context.officer_proven, context.officer_role) = (true, officer.role.to_string());
     }
     let view = call.policies().await?;
     let consent = match context.legal_basis() {

@@ -18,11 +18,13 @@ use dancu_domain::facts::{self, Visible};
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::{Licence, Policies};
 use dancu_domain::protection::Veil;
+use dancu_domain::units::Unit;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     ConsentRecord, Fact, KeyResolution, PartialDate, Person, PersonField, PersonKey, RelatedPerson,
+    ResidenceKind,
 };
-use dancu_proto::store::{GuessRow, PersonRow};
+use dancu_proto::store::{ChangeRequestRow, GuessRow, PersonRow};
 use dancu_runtime::machine::now_ms;
 use parking_lot::Mutex;
 
@@ -288,6 +290,26 @@ impl Records {
         }
     }
 
+    /// The records of the next `limit` people in a commune's index, and the uid after which to continue. Blocks.
+    pub fn residents(
+        &self,
+        commune: &'static Unit,
+        kind: ResidenceKind,
+        after: u64,
+        limit: usize,
+    ) -> Result<(Vec<Person>, Option<u64>), ReadError> {
+        let uids = self.state.residents(commune, kind, after, limit)?;
+        let mut people = Vec::with_capacity(uids.len());
+        for row in self.state.read_each(uids.iter(), |view, uid| view.person(*uid)) {
+            let shown = match row? {
+                Some(row) if !defect::has(Defect::UnveiledResidents) => self.shown(row)?,
+                row => row,
+            };
+            people.extend(shown.and_then(|row| row.person));
+        }
+        Ok((people, uids.last().copied().filter(|_| uids.len() == limit)))
+    }
+
     /// The only method whose rows have facts that the caller may get.
     pub fn history(
         &self,
@@ -381,6 +403,23 @@ impl Records {
 
     pub fn guesses(&self, agency: &str, uid: u64) -> Result<Option<GuessRow>, ReadError> {
         Ok(self.state.guesses(agency, uid)?)
+    }
+
+    pub fn has_resident_index(&self) -> Result<bool, ReadError> {
+        Ok(self.state.has_resident_index()?)
+    }
+
+    pub fn under_review(&self, uid: u64) -> Result<Fields, ReadError> {
+        Ok(self.state.under_review(uid)?)
+    }
+
+    pub fn queued(&self, queues: &[String], after: &str, limit: usize) -> Result<Vec<String>, ReadError> {
+        Ok(self.state.queued(queues, after, limit)?)
+    }
+
+    /// The caller must decide who may see it: see `dancu_domain::requests::role`.
+    pub fn change_request(&self, id: &str) -> Result<Option<ChangeRequestRow>, ReadError> {
+        Ok(self.state.change_request(id)?)
     }
 
     pub fn may_have_spent(&self, agency: &str, uid: u64) -> bool {

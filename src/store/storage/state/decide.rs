@@ -20,6 +20,7 @@ use dancu_domain::policy::Policies;
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::ErrorReason;
+use dancu_proto::store::command::Op;
 use dancu_proto::store::{
     Command, CompactHistory, HolderRow, LogId, Membership, NodeRow, PersonRow, PolicyRow, Reply, RequestRow,
     StoredMembership, SupersededRow, reply,
@@ -34,7 +35,7 @@ use super::tables::{
     receipt_keys_key, request_key, superseded_key,
 };
 use super::view::{record, version_of};
-use super::{compact, writes};
+use super::{compact, residents, writes};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
 
@@ -176,7 +177,15 @@ impl<'a> EntryBuilder<'a> {
     }
 
     fn decide(&mut self, command: &Command, by: DecidedBy) -> Result<Reply, StorageError> {
+        let Counters { revision, persons, level, .. } = self.position.counters;
+        if matches!(command.op, Some(Op::IndexResidents(_))) && level >= level::FACTS {
+            let is_complete = residents::build(&mut self.tables)?;
+            return Ok(Reply { reply: Some(reply::Reply::ResidentsIndexed(is_complete)), revision });
+        }
         let (decision, record) = command::decide_with_record(&self.tables, self.position.counters, command)?;
+        if persons == 0 && decision.counters.persons > 0 && level >= level::FACTS {
+            residents::mark_complete(&mut self.tables.rows);
+        }
         self.position.counters = decision.counters;
         self.execute(&decision.effects, by)?;
         if let Some(record) = record {
@@ -211,6 +220,10 @@ impl<'a> EntryBuilder<'a> {
                         self.supersede(previous, row, by)?;
                     }
                     self.tables.rows.put(&id_key(uid), row.as_ref());
+                    if self.position.counters.level >= level::FACTS {
+                        let before = previous.as_deref().map(record).transpose()?;
+                        residents::update(&mut self.tables.rows, before, record(row)?);
+                    }
                     if has_aliases {
                         versions.insert(uid, (row.as_ref(), previous.as_deref()));
                     }
@@ -224,6 +237,9 @@ impl<'a> EntryBuilder<'a> {
                 }
                 Effect::PutNode { id, row } => self.tables.rows.put(&id_key(*id), row),
                 Effect::PutAuditLog { id, row } => self.tables.rows.put(&audit_log_key(*id), row),
+                Effect::PutPolicy { key, row: PolicyRow { row: None } } => {
+                    self.tables.rows.delete(Table::Policy, &policy_key(key));
+                }
                 Effect::PutPolicy { key, row } => {
                     if Policies::keep(key) {
                         self.mirror_policy(row);

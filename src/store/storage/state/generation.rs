@@ -305,9 +305,14 @@ impl Generation {
     }
 
     fn update_guess_filter(&self, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
-        if let Some(policy_row::Row::Guesses(row)) = PolicyRow::from_value(value)?.row
-            && row.spent
-        {
+        let matters = match PolicyRow::from_value(value)?.row {
+            Some(policy_row::Row::Guesses(row)) => row.spent,
+            Some(policy_row::Row::RequestsOf(row)) => {
+                row.requests.iter().any(|it| !it.under_review.is_empty())
+            }
+            _ => false,
+        };
+        if matters {
             self.guess_filter.add(key);
         }
         Ok(())
@@ -462,6 +467,8 @@ impl Generation {
         let options = limited(options, reads::is_cache_only());
         let mut rows = reads::access(|| self.db.iterator_cf_opt(self.table(table), options, start));
         std::iter::from_fn(move || reads::access(|| rows.next())).map(move |row| {
+            #[cfg(test)]
+            crate::testing::counts::add(|counts| &mut counts.scanned_rows);
             let (key, stored) = row.map_err(|error| self.read_failed(error))?;
             let decrypted = match self.decrypted(table, &key, &stored)? {
                 Cow::Owned(decrypted) => Some(decrypted.into_boxed_slice()),

@@ -5,6 +5,8 @@
 //! look for the pair's row in RocksDB, which usually does not exist. That lookup would take an eighth of the time that a batch
 //! verification spends on each person.
 //!
+//! The people who have a field under review are in the same filter, under `tables::NO_AGENCY`.
+//!
 //! When the node opens the state machine's database, it loads the exhausted pairs into the filter. Once loading is complete, a
 //! clear bit proves that a pair's budget is not exhausted. If the bit is set, the caller must look up the pair's row in RocksDB.
 

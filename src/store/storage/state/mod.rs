@@ -66,6 +66,9 @@
 //! verification attempts about one person (its *guess budget*), and an in-memory filter tracks the exhausted budgets (see
 //! `guess_filter`).
 //!
+//! # Communes
+//! `residents` is the index that lists the people of a commune, and `change_requests` reads the requests and their queues.
+//!
 //! # History compaction
 //! Special log entries delete the versions that were superseded before a cutoff time (see `compact`). Each entry deletes a few
 //! versions, in the order in which they were superseded, so the result depends only on the log. The `meta` table stores the
@@ -99,6 +102,7 @@
 
 mod apply;
 mod chain;
+mod change_requests;
 mod changes;
 mod commands;
 mod compact;
@@ -127,6 +131,7 @@ mod projection;
 mod receive;
 mod replaced;
 mod requests;
+mod residents;
 mod resolve;
 mod reuse;
 mod rewrite;

@@ -6,6 +6,7 @@
 
 use dancu_domain::command::Alias;
 use dancu_domain::policy::PolicyKey;
+use dancu_proto::registry::{ResidenceKind, UnitEdition};
 use dancu_proto::store::{
     self, AuditLogRow, HolderRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, RequestRow,
     StoredMembership, SupersededRow, WriteLogStart,
@@ -24,7 +25,7 @@ pub(super) enum Table {
     Person = 1,
     /// uid, revision descending -> an earlier version of a record.
     History = 2,
-    /// Number, household or name -> its holder; see [`personal_id_key`] and [`holder_key`].
+    /// Number, household or name -> its holder; see [`personal_id_key`] and [`holder_key`]. Also the index of residents.
     Alias = 3,
     /// Agency and request id -> the first reply.
     Request = 4,
@@ -38,8 +39,8 @@ pub(super) enum Table {
     Meta = 7,
     /// Revision and uid -> the time at which the new version replaced the one in the history. Determines the order of deletion.
     Superseded = 8,
-    /// Agencies, procedures, policies, consents, failed verification attempts, call counts and token keys; see [`policy_key`].
-    /// The chain hash covers these rows, but the digest does not, because they change without a new revision.
+    /// Agencies, procedures, policies, consents, change requests, failed verification attempts, call counts and token keys; see
+    /// [`policy_key`]. The chain hash covers these rows, but the digest does not, because they change without a new revision.
     Policy = 9,
 }
 
@@ -131,7 +132,7 @@ rows! {
     Request: RequestRow;
     Node: NodeRow;
     Policy: PolicyRow;
-    Meta: store::Applied, StoredMembership, ReceiptKeysRow, AuditLogRow, WriteLogStart;
+    Meta: store::Applied, StoredMembership, ReceiptKeysRow, AuditLogRow, WriteLogStart, store::ResidentIndexRow;
 }
 
 /// Row of the meta table: the last entry applied and the counters, without the membership.
@@ -153,6 +154,9 @@ pub(super) const WRITE_RECORDS: &[u8] = b"a/";
 /// Row of the meta table: the oldest record of the write log that has not been deleted.
 pub(super) const WRITE_LOG_START_KEY: &[u8] = b"write_log_start";
 
+/// Row of the meta table: how far the index of residents has been built.
+pub(super) const RESIDENT_INDEX_KEY: &[u8] = b"residents";
+
 /// Key of the row of the meta table for a record of the write log.
 pub(super) fn write_record_key(position: u64) -> Vec<u8> {
     [WRITE_RECORDS, &position.to_be_bytes()].concat()
@@ -172,6 +176,10 @@ pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
         PolicyKey::OfficerReads { agency, officer, policy } => {
             format!("o{agency}\0{officer}\0{policy}").into_bytes()
         }
+        PolicyKey::ChangeRequest(id) => [b"e", id.as_bytes()].concat(),
+        PolicyKey::RequestsOf(uid) => policy_key(&PolicyKey::Guesses(NO_AGENCY.to_owned(), *uid)),
+        PolicyKey::OpenRequests(agency) => [b"m", agency.as_bytes()].concat(),
+        PolicyKey::Queued { queue, id } => format!("q{queue}\0{id}").into_bytes(),
         PolicyKey::Feed(name) => [b"f", name.as_bytes()].concat(),
         PolicyKey::TokenKey(agency) => [b"t", agency.as_bytes()].concat(),
         PolicyKey::Recovery => b"l".to_vec(),
@@ -180,6 +188,10 @@ pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
 
 /// The key prefix of the guess budget rows, which count failed verification attempts.
 pub(super) const GUESSES: &[u8] = b"g";
+
+/// The open change requests about a person are keyed like the guess budget of this agency ID, which no agency has. Every
+/// verification needs both rows, and one filter tells it that nearly nobody has them.
+pub(super) const NO_AGENCY: &str = "";
 
 /// Agency and person in the key of such a row; `None` for other keys.
 pub(super) fn split_guesses_key(key: &[u8]) -> Option<(&[u8], u64)> {
@@ -280,6 +292,17 @@ pub(super) fn holder_key(alias: &Alias, uid: u64) -> Vec<u8> {
     let mut key = holder_prefix(alias);
     key.extend_from_slice(&uid.to_be_bytes());
     key
+}
+
+/// The first byte of the keys in the index of residents.
+pub(super) const RESIDENTS: u8 = b'r';
+
+/// Key prefix of the people who have a kind of residence in a unit; the uid follows.
+pub(super) fn residents_prefix(kind: ResidenceKind, edition: UnitEdition, code: &str) -> Vec<u8> {
+    let mut prefix = Vec::with_capacity(4 + code.len() + size_of::<u64>());
+    prefix.extend([RESIDENTS, kind as u8, edition as u8]);
+    prefix.extend(code.bytes().chain([0]));
+    prefix
 }
 
 /// The prefix that the Bloom filters use. It is the part of a key that all holders of an alias share ([`holder_prefix`]), or the

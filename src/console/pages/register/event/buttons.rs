@@ -7,13 +7,13 @@ use dancu_domain::date::{surely_before, years_after};
 use dancu_domain::law::{ADOPTED_BY_KIN_UNDER, MAN_MARRIES, WOMAN_MARRIES};
 use dancu_forms::Form;
 use dancu_proto::registry::{
-    Gender, KeyResolution, MaritalStatus, PartialDate, Person, PersonStatus, RelatedPerson, RelationKind,
-    Standing,
+    ChangeRequest, Gender, KeyResolution, MaritalStatus, PartialDate, Person, PersonField, PersonStatus,
+    RelatedPerson, RelationKind, Standing,
 };
-use dancu_ui::language::tr;
+use dancu_ui::language::{Text, tr};
 use maud::{Markup, html};
 
-use super::{SEEN, contacts, path};
+use super::{CORRECTS, SEEN, contacts, path};
 use crate::m;
 use crate::pages::entries::hidden;
 use crate::pages::register::context::Context;
@@ -41,24 +41,56 @@ pub struct Subject<'a> {
     pub today: PartialDate,
 }
 
+/// A form, and what its button fills in.
+type Offer = (Entries, Form);
+
 /// The buttons for all events, for a user who does not start from a person's record.
 pub fn all(context: &Context) -> Markup {
-    grouped(context, |_| Some(Entries::new()))
+    let offers = Form::all().into_iter().map(|form| (Entries::new(), form)).collect();
+    html! { h2.events { (tr(m::EVENT_BUTTONS)) } (grouped(context, offers, &DAILY, m::EVENT_RARE_BUTTONS)) }
 }
 
-/// The buttons for the events that can happen to a person, whom the user saw at revision `seen`.
+/// The main action of a record. It opens the buttons for the events that can happen to the person, whom the user saw at revision
+/// `seen`.
 pub fn of(subject: &Subject<'_>, context: &Context, seen: u64) -> Markup {
-    grouped(context, |kind| {
-        let entries = subject.entries(kind).filter(|_| subject.fits(kind))?;
-        Some([entries, vec![(SEEN, seen.to_string())]].concat())
-    })
+    let offers = subject.offers(&[(SEEN, seen.to_string())]);
+    html! {
+        @if !offers.is_empty() {
+            details.main { summary { (tr(m::EVENT_BUTTONS)) } (grouped(context, offers, &DAILY, m::EVENT_RARE_BUTTONS)) }
+        }
+    }
 }
 
-fn grouped(context: &Context, entries: impl Fn(&str) -> Option<Entries>) -> Markup {
-    let offered = Form::all().into_iter().filter_map(|form| Some((entries(&form.kind)?, form)));
-    let (daily, others): (Vec<_>, Vec<_>) =
-        offered.partition(|(_, form)| DAILY.contains(&form.kind.as_str()));
-    let buttons = |forms: &[(Entries, Form)]| {
+/// The buttons for the events that can answer a report. Those that change the reported fields come first.
+pub fn to_correct(subject: &Subject<'_>, context: &Context, seen: u64, report: &ChangeRequest) -> Markup {
+    use PersonField as F;
+    let kinds = |field| -> &[&str] {
+        match field {
+            F::BirthName | F::BirthDate | F::Gender => &["correct"],
+            F::PersonalId => &["number", "revive-number", "merge"],
+            F::PermanentResidence | F::TemporaryResidences | F::CurrentResidence => &["move", "annul-move"],
+            F::PhysicalStatus => &["death", "annul-death"],
+            F::MaritalStatus => &["marriage", "divorce", "annul-marriage", "annul-divorce"],
+            F::Relations => &["recognize", "annul-parent"],
+            F::Nationalities => &["nationality"],
+            F::PhoneNumbers | F::EmailAddresses => &["contact"],
+            _ => &[],
+        }
+    };
+    let offers = subject.offers(&[(SEEN, seen.to_string()), (CORRECTS, report.id.clone())]);
+    grouped(
+        context,
+        offers,
+        &report.fields().flat_map(kinds).copied().collect::<Vec<_>>(),
+        m::EVENT_OTHER_BUTTONS,
+    )
+}
+
+/// The buttons of the `first` kinds, and the others in a collapsed section with the title `rest`.
+fn grouped(context: &Context, offers: Vec<Offer>, first: &[&str], rest: Text) -> Markup {
+    let (usual, others): (Vec<_>, Vec<_>) =
+        offers.into_iter().partition(|(_, form)| first.contains(&form.kind.as_str()));
+    let buttons = |forms: &[Offer]| {
         html! {
             div.actions {
                 @for (entries, form) in forms {
@@ -72,12 +104,23 @@ fn grouped(context: &Context, entries: impl Fn(&str) -> Option<Entries>) -> Mark
         }
     };
     html! {
-        @if !daily.is_empty() { h2.events { (tr(m::EVENT_BUTTONS)) } (buttons(&daily)) }
-        @if !others.is_empty() { details { summary { (tr(m::EVENT_RARE_BUTTONS)) } (buttons(&others)) } }
+        @if usual.is_empty() { (buttons(&others)) } @else {
+            (buttons(&usual))
+            @if !others.is_empty() { details { summary { (tr(rest)) } (buttons(&others)) } }
+        }
     }
 }
 
 impl Subject<'_> {
+    /// The forms of the events that can happen to this person, each also filled in with `shared`.
+    fn offers(&self, shared: &[(&'static str, String)]) -> Vec<Offer> {
+        let offer = |form: Form| {
+            let entries = self.entries(&form.kind).filter(|_| self.fits(&form.kind))?;
+            Some(([&entries, shared].concat(), form))
+        };
+        Form::all().into_iter().filter_map(offer).collect()
+    }
+
     /// Whether an event can happen to this person today, judging by the record.
     fn fits(&self, kind: &str) -> bool {
         let person = self.person;

@@ -52,8 +52,14 @@ pub enum Effect {
 }
 
 impl Findings {
-    /// Checks the scanned cards of a form, and reads what its event changes.
-    pub async fn read(client: &Client, form: &Form, entries: &FormData, found: &Matches) -> Self {
+    /// Checks the scanned cards of a form, and reads what its event changes unless the registry gave a preview of that.
+    pub async fn read(
+        client: &Client,
+        form: &Form,
+        entries: &FormData,
+        found: &Matches,
+        has_preview: bool,
+    ) -> Self {
         let mut cards = Vec::new();
         for (name, row, _) in &found.0 {
             let text = entries.nth(name, *row).trim();
@@ -68,6 +74,7 @@ impl Findings {
                 let fields = [PersonField::PhoneNumbers, PersonField::EmailAddresses];
                 Effect::Contacts(lookup::fields(client, named, &fields).await.map(Box::new))
             }
+            _ if has_preview => Effect::None,
             ("correct", Some(named)) => Effect::Correction(named.person.clone().into()),
             ("move", _) if entries.get("kind") == "temporary" => Effect::Stays(stays(client, found).await),
             ("divorce" | "annul-marriage", _) if found.0.len() == 1 => {

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::conflict::{self, Conflict};
 use super::lookup::{self, MAX_CHOICES, Match, Matches};
-use super::{SEEN, Step, contacts, path};
+use super::{CORRECTS, SEEN, Step, contacts, path};
 use crate::m;
 use crate::pages::entries::{FormData, hidden};
 use crate::pages::register::context::{self, Context};
@@ -136,6 +136,7 @@ impl Sheet<'_> {
             (banners(self.found))
             form.card.column method="post" action=(path(&self.form.kind)) {
                 (visits::origin(key)) (hidden(SEEN, seen)) (contacts::initial(self.entries)) (conflict::noted(self.entries))
+                @if self.entries.has(CORRECTS) { (hidden(CORRECTS, self.entries.get(CORRECTS))) }
                 fieldset.plain disabled[step.is_sent()] {
                     // The Enter key activates the first button.
                     button.skip name=".do" value="check" tabindex="-1" aria-hidden="true" {}

@@ -57,6 +57,9 @@ use crate::{Console, m};
 /// The form field that holds the revision at which the user saw the people involved.
 const SEEN: &str = ".seen";
 
+/// The form field that holds the ID of the report which the event answers.
+const CORRECTS: &str = ".corrects";
+
 /// The end of the form's URL after the user has pressed Record on a page that no longer shows the visit's event.
 const OUTDATED: &str = "&outdated";
 
@@ -91,9 +94,13 @@ impl Step {
 
     /// Marks the event as sent, if it is the one that the user confirmed and it has not been recorded. Returns the event, and
     /// whether it has been sent before.
-    fn begin(&mut self, request_id: &str) -> Option<(Arc<Review>, bool)> {
+    fn begin(&mut self, request_id: &str, evidence: &str) -> Option<(Arc<Review>, bool)> {
         let (Self::Reviewed(review) | Self::Unknown(review, _)) = self else { return None };
-        let review = Some(review.clone()).filter(|review| review.request_id == request_id)?;
+        let mut review = Some(review.clone()).filter(|review| review.request_id == request_id)?;
+        // A retry must repeat the first attempt exactly.
+        if !self.is_sent() {
+            evidence.clone_into(&mut Arc::make_mut(&mut review).evidence);
+        }
         let is_retry = std::mem::replace(self, Self::Unknown(review.clone(), None)).is_sent();
         Some((review, is_retry))
     }
@@ -145,7 +152,7 @@ pub async fn submit(
     let mut key = entries.get(ORIGIN).to_owned();
     let (visit, mut focus) = (console.visits.get(&key, &path(&kind)), String::new());
     if entries.get(".do") == "record" {
-        if !record(&console, &key, entries.get(".request")).await && visit.is_some() {
+        if !record(&console, &key, &entries).await && visit.is_some() {
             return Redirect::to(&(visits::url(&path(&kind), &key) + OUTDATED)).into_response();
         }
     } else if !visit.as_ref().is_some_and(|visit| visit.results.event.is_sent()) {
@@ -174,12 +181,17 @@ pub async fn submit(
 
 /// Sends the event that the user has confirmed. If the browser abandons the request, the step remains `Unknown`. Returns whether
 /// the visit still had that event.
-async fn record(console: &Console, key: &str, request_id: &str) -> bool {
-    let begin =
-        |visit: &mut Visit| (visit.results.event.is_about(request_id), visit.results.event.begin(request_id));
+async fn record(console: &Console, key: &str, entries: &FormData) -> bool {
+    let request_id = entries.get(".request");
+    let begin = |visit: &mut Visit| {
+        (
+            visit.results.event.is_about(request_id),
+            visit.results.event.begin(request_id, entries.get(".evidence")),
+        )
+    };
     let (is_current, begun) = console.visits.update(key, begin).unwrap_or_default();
     let Some((review, is_retry)) = begun else { return is_current };
-    let step = result::send(&console.client, review, is_retry).await;
+    let step = result::send(console, review, is_retry).await;
     console.visits.update(key, |visit| {
         if visit.results.event.awaits(request_id) {
             advance(visit, step);

@@ -4,32 +4,48 @@ use std::sync::Arc;
 
 use dancu_client::{Client, ClientError, request_id};
 use dancu_forms::{Form, Inherited};
-use dancu_proto::registry::{Consistency, ReadOptions, RequestContext, WriteResponse, Written};
+use dancu_proto::registry::{
+    ChangeRequest, ChangeRequestResponse, Consistency, ReadOptions, RequestContext, WriteResponse, Written,
+};
 use dancu_ui::language::{localize, tr};
+use dancu_ui::{requests, time};
 use maud::{Markup, html};
 
 use super::review::Review;
 use super::{Step, path};
-use crate::m;
 use crate::pages::problem;
 use crate::pages::register::context::Context;
 use crate::pages::register::people::{self, Named, People};
-use crate::pages::register::{PERSON, TAB};
+use crate::pages::register::{PERSON, TAB, desk};
+use crate::{Console, m};
 
 /// An event that has been recorded.
 pub struct Recorded {
     written: Written,
+    /// The change request, if the event went through one.
+    request: Option<ChangeRequest>,
     /// The people whose records changed.
     people: People,
     inherited: Option<Inherited>,
 }
 
 /// Sends the event, and returns its next step. `is_retry` is whether an earlier attempt may have recorded it.
-pub async fn send(client: &Client, review: Arc<Review>, is_retry: bool) -> Step {
-    let client = review.context.client(client);
+pub async fn send(console: &Console, review: Arc<Review>, is_retry: bool) -> Step {
+    let client = review.context.client(&console.client);
     let context = RequestContext { request_id: review.request_id.clone(), ..client.context() };
-    let error = match review.change.send(&client, review.completed(context)).await {
+    let error = match requests::send(
+        &client,
+        review.completed(context),
+        review.change.write(),
+        &review.route(),
+        &review.evidence,
+    )
+    .await
+    {
         Ok(response) => {
+            if let Some(written) = response.written.as_ref().filter(|written| written.changed) {
+                console.journal.add(&review.change.write(), written.person_uid);
+            }
             let recorded = Recorded::read(&client, &review, response).await;
             return Step::Recorded(review, Arc::new(recorded));
         }
@@ -49,17 +65,24 @@ pub async fn send(client: &Client, review: Arc<Review>, is_retry: bool) -> Step 
 }
 
 impl Recorded {
-    async fn read(client: &Client, review: &Review, response: WriteResponse) -> Self {
-        let written = response.written.clone().unwrap_or_default();
+    async fn read(client: &Client, review: &Review, response: ChangeRequestResponse) -> Self {
+        let ChangeRequestResponse { meta, request, written } = response;
+        let Some(written) = written else {
+            return Self { written: Written::default(), request, people: People::new(), inherited: None };
+        };
+        let response = WriteResponse { meta, written: Some(written.clone()) };
         let revision = response.meta.as_ref().map_or(0, |meta| meta.revision);
         let options =
             ReadOptions { consistency: Consistency::AtLeast.into(), revision, ..ReadOptions::default() };
         let people = people::by_uid(client, uids(&written).collect(), options).await;
-        Self { written, people, inherited: Inherited::read(client, &review.change, &response).await }
+        Self { written, request, people, inherited: Inherited::read(client, &review.change, &response).await }
     }
 
     /// Renders the result page.
     pub fn render(&self, kind: &str, context: &Context) -> Markup {
+        if let Some(request) = self.request.as_ref().filter(|request| request.closed_at_ms == 0) {
+            return proposed(request, context);
+        }
         let written = &self.written;
         html! {
             div.finding.good role="status" {
@@ -95,6 +118,21 @@ impl Recorded {
     }
 }
 
+/// Renders the result page for an event that awaits approval.
+fn proposed(request: &ChangeRequest, context: &Context) -> Markup {
+    html! {
+        div.finding.warning role="status" {
+            strong { (tr(m::EVENT_PROPOSED)) }
+            p { (localize(m::EventProposedAs { id: &request.id, date: time::local_date(request.due_ms) })) }
+        }
+        form.actions method="post" action=(desk::TAB.path) {
+            (context.hidden())
+            button { (tr(m::REQUEST_BACK)) }
+            button.second formaction=(desk::REQUEST) name="request" value=(request.id) { (tr(m::EVENT_SHOW_REQUEST)) }
+        }
+    }
+}
+
 /// The people whose records a write changed.
 fn uids(written: &Written) -> impl Iterator<Item = u64> {
     std::iter::once(written.person_uid).chain(written.others.iter().copied())
@@ -109,7 +147,7 @@ pub fn unknown(form: &Form, key: &str, review: &Review, error: Option<&ClientErr
             @if let Some(error) = error { p.small { (problem::with_field(error)) } }
         }
         form.card.column method="post" action=(path(&form.kind)) {
-            (review.facts(form)) (review.hidden(key))
+            (review.facts(form, None)) (review.hidden(key))
             p.actions { button { (tr(m::EVENT_RETRY)) } }
         }
     }

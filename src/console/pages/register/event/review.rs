@@ -3,19 +3,20 @@
 use std::sync::Arc;
 
 use dancu_client::{ClientError, request_id};
-use dancu_forms::{Change, Form, Stated, cannot_check};
-use dancu_proto::registry::{Doubt, RequestContext};
+use dancu_forms::{Change, Form, Input, Stated, cannot_check};
+use dancu_proto::registry::{Doubt, RecordChange, RequestContext};
 use dancu_ui::language::{Message, localize, tr};
+use dancu_ui::requests::Route;
 use dancu_ui::words;
 use maud::{Markup, html};
 
 use super::findings::Findings;
 use super::form::{self, Sheet};
 use super::lookup::{self, Matches};
-use super::{SEEN, Step, path};
+use super::{CORRECTS, SEEN, Step, path};
 use crate::pages::entries::{FormData, hidden};
 use crate::pages::register::context::Context;
-use crate::pages::register::{PERSON, field, people};
+use crate::pages::register::{PERSON, changes, field, people};
 use crate::pages::visits::{self, ORIGIN};
 use crate::{Console, m};
 
@@ -39,6 +40,11 @@ pub struct Review {
     /// The record that the event seems to duplicate.
     pub duplicate: Option<u64>,
     pub verdict: Verdict,
+    /// The records before and after the event, if the agency may read them.
+    pub changes: Vec<RecordChange>,
+    pub needs_approval: bool,
+    /// What the user has entered for the approver.
+    pub evidence: String,
 }
 
 /// What the registry's rules say about an event that they do not reject.
@@ -72,18 +78,23 @@ pub async fn check(console: &Console, form: &Form, entries: &FormData) -> Step {
         doubts: Vec::new(),
         duplicate: None,
         verdict: Verdict::Accepted,
+        changes: Vec::new(),
+        needs_approval: false,
+        evidence: String::new(),
     };
     // A warning can hide a rejection or further warnings, so the check is repeated as if the user had confirmed it.
     review.verdict = loop {
-        match client.check_write(review.completed(client.context()), review.change.write()).await {
-            Ok(response) if response.changed => break Verdict::Accepted,
-            Ok(_) => break Verdict::Unchanged,
+        match client.preview_write(review.completed(client.context()), review.change.write()).await {
+            Ok(response) => {
+                (review.changes, review.needs_approval) = (response.changes, response.needs_approval);
+                break if response.changed { Verdict::Accepted } else { Verdict::Unchanged };
+            }
             Err(error) if cannot_check(&error) => break Verdict::Unchecked(error.localizable()),
             Err(error) if review.add_doubts(&error) => {}
             Err(error) => return Step::Invalid(Some(Arc::new(error))),
         }
     };
-    review.findings = Findings::read(&client, form, entries, &review.found).await;
+    review.findings = Findings::read(&client, form, entries, &review.found, !review.changes.is_empty()).await;
     Step::Reviewed(Arc::new(review))
 }
 
@@ -92,6 +103,15 @@ impl Review {
     pub fn completed(&self, context: RequestContext) -> RequestContext {
         let confirmed = self.doubts.iter().map(|doubt| (*doubt).into()).collect();
         RequestContext { confirmed, seen_revision: self.seen, interactive: true, ..context }
+    }
+
+    /// How the event reaches the registry.
+    pub fn route(&self) -> Route {
+        match self.entries.get(CORRECTS) {
+            "" if self.needs_approval => Route::Propose,
+            "" => Route::Direct,
+            id => Route::Corrects(id.to_owned()),
+        }
     }
 
     /// Adds the plausibility warnings of an error. Returns whether any of them is new.
@@ -118,17 +138,23 @@ impl Review {
                 @if let Some(conflict) = &self.findings.conflict { (conflict.render(&self.context)) }
             }
             form.card.column method="post" action=(path(&form.kind)) {
-                (self.facts(form))
+                (self.facts(form, (!step.is_sent()).then_some(&form_url)))
                 @if !step.is_sent() {
+                    (changes::render(&self.changes))
                     (self.findings.effects(form, &self.entries))
+                    @if let Route::Corrects(id) = self.route() { p.finding { (localize(m::ReviewCorrects { id })) } }
+                    @if self.needs_approval {
+                        p.finding { (tr(m::REVIEW_NEEDS_APPROVAL)) }
+                        (field::shown(&field::own(".evidence", tr(m::REVIEW_EVIDENCE), tr(m::REVIEW_EVIDENCE_HELP), Input::Text), 0, &self.evidence, &[]))
+                    }
                     (self.hidden(key))
                     // If there is a warning, the main button leads back to the form.
                     p.actions {
                         @if is_doubtful {
                             a.button href=(form_url) { (tr(m::EVENT_EDIT)) }
-                            button.second { (tr(m::EVENT_CONFIRM)) }
+                            button.second { (tr(if self.needs_approval { m::REVIEW_PROPOSE_ANYWAY } else { m::EVENT_CONFIRM })) }
                         } @else {
-                            button { (tr(m::EVENT_RECORD)) }
+                            button { (tr(if self.needs_approval { m::REVIEW_PROPOSE } else { m::EVENT_RECORD })) }
                             a.button.second href=(form_url) { (tr(m::EVENT_EDIT)) }
                         }
                     }
@@ -186,8 +212,8 @@ impl Review {
         }
     }
 
-    /// Describes the event with the labels and in the order of the form.
-    pub fn facts(&self, form: &Form) -> Markup {
+    /// Describes the event with the labels and in the order of the form. Each value links to its field at `form_url`.
+    pub fn facts(&self, form: &Form, form_url: Option<&String>) -> Markup {
         let (groups, mut stated) = (form.groups(), form.stated(&self.entries.entered()));
         let place = |it: &Stated<'_>| {
             groups.iter().enumerate().find_map(|(group, (_, fields))| {
@@ -210,6 +236,9 @@ impl Review {
                         } @else if it.value.as_array().is_some_and(Vec::is_empty) {
                             strong { (tr(m::REVIEW_REMOVED)) }
                         } @else { (it.text()) }
+                        @if let Some(url) = form_url {
+                            " " a.change href={ (url) "#" (field::id(&it.field.name, it.row)) } aria-label={ (tr(m::REVIEW_CHANGE)) ": " (it.field.label) } { (tr(m::REVIEW_CHANGE)) }
+                        }
                         (self.findings.card(&it.field.name, it.row))
                     }
                 }

@@ -40,6 +40,9 @@ fn review(kind: &str, body: &str, found: Matches) -> Review {
         doubts: Vec::new(),
         duplicate: None,
         verdict: Verdict::Accepted,
+        changes: Vec::new(),
+        needs_approval: false,
+        evidence: String::new(),
     }
 }
 
@@ -180,7 +183,7 @@ async fn sent_event_can_only_be_retried_with_its_request_id() {
     let stale = desk.post(BIRTH, &format!(".do=record&.request=earlier&.visit={key}")).await;
     assert!(stale.ends_with(OUTDATED), "an outdated confirmation page records nothing");
 
-    desk.console.visits.update(key, |visit| visit.results.event.begin("one")).unwrap().unwrap();
+    desk.console.visits.update(key, |visit| visit.results.event.begin("one", "")).unwrap().unwrap();
     for button in [format!("{CHILD}&.do=check"), ".do=record&.request=one".to_owned()] {
         assert_eq!(desk.post(BIRTH, &format!("{button}&.visit={key}")).await, result);
     }
@@ -210,7 +213,7 @@ async fn confirmation_page_shows_the_verdict_on_a_scanned_card() {
     let body = "id=001190000001||Lê Hoa|17051990|Nữ|Hà Nội|01082024&on=2025";
     let scanned = review("death", body, woman_in("id", Standing::Alive));
     let form = Form::of("death").unwrap();
-    let findings = Findings::read(&desk.console.client, &form, &scanned.entries, &scanned.found).await;
+    let findings = Findings::read(&desk.console.client, &form, &scanned.entries, &scanned.found, false).await;
     assert!(
         review_page("death", Review { findings, ..scanned.clone() }).contains("card itself was NOT checked")
     );
@@ -236,7 +239,7 @@ async fn confirmation_page_shows_the_verdict_on_a_scanned_card() {
 async fn confirmation_page_mentions_a_spouse_whom_the_form_omits() {
     let (desk, form) = (Desk::new(), Form::of("divorce").unwrap());
     let alone = review("divorce", "other=uid%3D7&on=2025", woman_in("other", Standing::Alive));
-    let unread = Findings::read(&desk.console.client, &form, &alone.entries, &alone.found).await;
+    let unread = Findings::read(&desk.console.client, &form, &alone.entries, &alone.found, false).await;
     let named = Findings { effect: Effect::Spouse(Some("Minh".to_owned())), ..Findings::default() };
     for (findings, expected) in [(unread, "names only one spouse"), (named, "the other one as Minh")] {
         assert!(review_page("divorce", Review { findings, ..alone.clone() }).contains(expected));

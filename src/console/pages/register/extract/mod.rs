@@ -2,8 +2,10 @@
 //!
 //! An extract has one section for the person or the household, and one for each relative whom it names. Each section comes from a
 //! single read, and shows exactly the values that the read's receipt attests. If the node issues no receipt, the section says that
-//! it cannot be verified.
+//! it cannot be verified. One QR code holds all the receipts, and any office checks it in its own console.
 
+pub mod check;
+mod code;
 mod paper;
 mod qr;
 
@@ -155,6 +157,12 @@ enum Facts {
     Household(String, Vec<HouseholdMember>),
 }
 
+impl Facts {
+    fn person(&self) -> Option<&Person> {
+        if let Self::Person(person) = self { Some(person) } else { None }
+    }
+}
+
 /// A receipt that a node has verified.
 struct Proof {
     /// The receipt with all its disclosures.
@@ -276,7 +284,7 @@ async fn issue(
         }
         match attributes(request, *heading, uid, &identity).await {
             Ok(section) => sections.push(section),
-            // The relative lives outside the agency's provinces, and appears only as a record number.
+            // The relative lives outside the agency's area, and appears without a name.
             Err(error) if error.reason() == ErrorReason::PersonNotFound => {}
             Err(error) => return Err(error),
         }

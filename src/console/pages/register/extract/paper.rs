@@ -1,4 +1,4 @@
-//! Renders an extract: the page that is signed, followed by an annex with the receipts and the instructions for verifying them.
+//! Renders an extract: one page, with the signature and one QR code.
 
 use dancu_domain::matching::full_name;
 use dancu_proto::registry::{HouseholdMember, Person, Standing};
@@ -8,7 +8,7 @@ use dancu_ui::{time, words};
 use maud::{Markup, html};
 use serde_json::Value;
 
-use super::{Extract, Facts, Proof, Section, qr};
+use super::{Extract, Facts, Section, code, qr};
 use crate::m;
 use crate::pages::register::context::stale_read_warning;
 use crate::pages::register::{PAPER, people, permitted};
@@ -20,6 +20,11 @@ pub fn render(extract: &Extract, key: &str) -> Markup {
     let proofs: Vec<_> =
         numbered.clone().filter_map(|(number, it)| Some((number, it.proof.as_ref()?))).collect();
     let reference = extract.sections.first().map(Section::reference).unwrap_or_default();
+    let people: Vec<&Person> = extract.sections.iter().filter_map(|section| section.facts.person()).collect();
+    // The other sections are attested only through the links in the first.
+    let is_attested = extract.sections.first().is_some_and(|section| section.proof.is_some());
+    let code = code::pack(proofs.iter().map(|(_, proof)| proof.text.as_str())).filter(|_| is_attested);
+    let code = code.and_then(|text| qr::svg(&text, tr(m::EXTRACT_CODE)));
     html! {
         p.actions.back {
             button type="button" data-print { (tr(m::EXTRACT_PRINT)) }
@@ -35,22 +40,20 @@ pub fn render(extract: &Extract, key: &str) -> Markup {
                 div { strong { (tr(m::EXTRACT_COUNTRY)) } div { (tr(m::EXTRACT_MOTTO)) } }
             }
             h2.title { (tr(extract.title)) }
-            @for (number, section) in numbered { (section.render(number)) }
+            @for (number, section) in numbered { (section.render(number, &people)) }
             (permitted::notice(extract.withheld.iter().copied().map(json::word)))
-            div.signature {
-                div { (localize(m::ExtractIssued { time: time::local(extract.issued_ms), agency: &extract.agency })) }
-                strong { (tr(m::CONTEXT_OFFICER)) }
-                div.quiet.space { (tr(m::EXTRACT_SIGNATURE)) }
-                div { (extract.officer) }
-            }
-        }
-        @if !proofs.is_empty() {
-            section.card.extract.annex {
-                h2 { (localize(m::ExtractAnnex { reference: &reference })) }
-                p { (tr(m::EXTRACT_VERIFY_FILE)) }
-                pre { "dancu receipt verify receipt.txt --keys jwks.json" }
-                p { (tr(m::EXTRACT_VERIFY_RESULT)) }
-                @for (number, proof) in proofs { (receipt(number, proof)) }
+            div.seal {
+                @match code {
+                    Some(code) => figure { (code) figcaption { (tr(m::EXTRACT_CODE_USE)) } },
+                    None if is_attested => p.finding.warning { (tr(m::EXTRACT_TOO_LONG)) },
+                    None => div {},
+                }
+                div.signature {
+                    div { (localize(m::ExtractIssued { time: time::local(extract.issued_ms), agency: &extract.agency })) }
+                    strong { (tr(m::CONTEXT_OFFICER)) }
+                    div.quiet.space { (tr(m::EXTRACT_SIGNATURE)) }
+                    div { (extract.officer) }
+                }
             }
         }
     }
@@ -65,31 +68,25 @@ impl Section {
         }
     }
 
-    fn render(&self, number: usize) -> Markup {
+    fn render(&self, number: usize, people: &[&Person]) -> Markup {
         html! {
             section {
-                h3 {
-                    (number) ". " (tr(self.heading))
-                    @if let Facts::Person(person) = &self.facts { " (" (localize(m::RecordByUid { uid: person.uid })) ")" }
-                }
+                h3 { (number) ". " (tr(self.heading)) }
                 (people::banner("", self.standing))
                 (stale_read_warning(Some(&self.meta)))
-                @match &self.facts {
-                    Facts::Person(person) => { (fields(person, self.standing)) }
-                    Facts::Household(number, members) => { (household(number, members)) }
-                }
-                @if self.proof.is_some() {
-                    p.quiet.small { (localize(m::ExtractAttested { number, reference: self.reference() })) }
-                } @else {
-                    p.finding.warning { strong { (tr(m::EXTRACT_UNVERIFIABLE)) } }
-                }
+                (facts(&self.facts, self.standing, people))
+                @if self.proof.is_none() { p.finding.warning { strong { (tr(m::EXTRACT_UNVERIFIABLE)) } } }
             }
         }
     }
 }
 
-/// Lists every field that was read, and the standing.
-fn fields(person: &Person, standing: Standing) -> Markup {
+/// Lists every value that was read, and the standing. `people` are those whom the extract names.
+pub(super) fn facts(facts: &Facts, standing: Standing, people: &[&Person]) -> Markup {
+    let person = match facts {
+        Facts::Person(person) => person,
+        Facts::Household(number, members) => return household(number, members),
+    };
     let values = json::fields(person);
     let names = Person::MESSAGE.fields.iter().map(|field| field.name);
     let names = names.filter(|name| !["uid", "record_revision", "protections"].contains(name));
@@ -98,13 +95,28 @@ fn fields(person: &Person, standing: Standing) -> Markup {
             @for (name, value) in names.filter_map(|name| Some((name, values.get(name)?))) {
                 dt { (words::name(name)) }
                 @match value {
-                    Value::Array(items) => { dd { @for item in items { div { (words::line(name, item)) } } } }
+                    Value::Array(items) => { dd { @for it in items { div { (item(name, it, people)) } } } }
                     value => { dd { (words::line(name, value)) } }
                 }
             }
             @if standing != Standing::Unspecified { dt { (words::name("standing")) } dd { (words::in_words(standing)) } }
         }
     }
+}
+
+/// One item of a list. A link to a relative has the relative's name, if the extract has it, and never a record number.
+fn item(field: &str, item: &Value, people: &[&Person]) -> String {
+    let mut item = item.clone();
+    if let Some(members) = item.as_object_mut()
+        && let Some(uid) = members.remove("person_uid")
+    {
+        let relative = people.iter().find(|person| uid.as_u64() == Some(person.uid));
+        members.insert(
+            "name".to_owned(),
+            relative.map_or_else(|| localize(m::EXTRACT_UNNAMED), |it| it.full_name()).into(),
+        );
+    }
+    words::line(field, &item)
 }
 
 fn household(number: &str, members: &[HouseholdMember]) -> Markup {
@@ -123,97 +135,5 @@ fn household(number: &str, members: &[HouseholdMember]) -> Markup {
                 }
             } } }
         }
-    }
-}
-
-/// Renders a receipt as QR codes and as text, unless it is too long for paper.
-fn receipt(number: usize, proof: &Proof) -> Markup {
-    html! {
-        h3 { (localize(m::ExtractReceipt { number })) }
-        @if let Some(codes) = qr::codes(&proof.text) {
-            div.codes {
-                @for (place, code) in codes.iter().enumerate() {
-                    @let label = localize(m::ExtractCode { number, code: place + 1, count: codes.len() });
-                    figure { (qr::svg(code, &label)) figcaption { (label) } }
-                }
-            }
-            pre.receipt { (proof.text) }
-        } @else {
-            p.finding.warning { (tr(m::EXTRACT_TOO_LONG)) }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use dancu_proto::registry::{AttestedAnswer, PersonField, PersonName, ResponseMeta};
-    use dancu_ui::language::spelling::english;
-    use dancu_ui::language::{Language, within};
-
-    use super::*;
-
-    fn extract(facts: Facts, standing: Standing, receipt: Option<String>) -> Extract {
-        let attested = AttestedAnswer { audit_node_id: 3, audit_position: 99, ..AttestedAnswer::default() };
-        let proof = receipt.map(|text| Proof { text, attested });
-        let meta = ResponseMeta { revision: 41, ..ResponseMeta::default() };
-        Extract {
-            title: m::EXTRACT_PERSONAL,
-            office: "UBND phường Hoàn Kiếm".to_owned(),
-            agency: "01".to_owned(),
-            officer: "Bình".to_owned(),
-            issued_ms: 1_769_792_407_000,
-            withheld: vec![PersonField::Gender],
-            sections: vec![Section { heading: m::EXTRACT_PERSON, facts, standing, meta, proof }],
-        }
-    }
-
-    fn name() -> Option<PersonName> {
-        Some(PersonName { given: "Thúy".to_owned(), ..PersonName::default() })
-    }
-
-    fn person() -> Facts {
-        Facts::Person(Person { birth_name: name(), ..Person::default() }.into())
-    }
-
-    #[test]
-    fn extract_has_what_an_office_needs_to_hand_it_over() {
-        let extract = extract(person(), Standing::Deceased, Some("1.2.3~4~".to_owned()));
-        let page = render(&extract, "key").into_string();
-        for part in [
-            "UBND phường Hoàn Kiếm",
-            "Reference: 3/99",
-            "2026-01-31",
-            "Thúy",
-            "DECEASED",
-            "procedure: gender.",
-            "Signature",
-            "Bình",
-            "<svg",
-            "1.2.3~4~",
-            "/register/paper/receipt/1?visit=key",
-            "dancu receipt verify",
-        ] {
-            assert!(page.contains(part), "{part} is missing: {page}");
-        }
-        assert!(!page.contains("UNVERIFIABLE"), "{page}");
-        let vietnamese = within(Language::Vi, || render(&extract, "key")).into_string();
-        assert_eq!(english(&vietnamese), [""; 0]);
-    }
-
-    #[test]
-    fn extract_without_a_receipt_says_that_it_is_unverifiable() {
-        let page = render(&extract(person(), Standing::Alive, None), "key").into_string();
-        assert!(page.contains("UNVERIFIABLE") && page.contains("revision 41"), "{page}");
-        assert!(!page.contains("dancu receipt verify") && !page.contains("/receipt/"), "{page}");
-    }
-
-    #[test]
-    fn large_household_refers_to_the_receipt_file() {
-        let member =
-            HouseholdMember { birth_name: name(), standing: Standing::Missing.into(), ..Default::default() };
-        let facts = Facts::Household("HK1".to_owned(), vec![member]);
-        let page = render(&extract(facts, Standing::Alive, Some("x".repeat(20_000))), "key").into_string();
-        assert!(page.contains("HK1") && page.contains(">missing<") && page.contains("/receipt/1"), "{page}");
-        assert!(page.contains("too long") && !page.contains("<svg"), "{page}");
     }
 }

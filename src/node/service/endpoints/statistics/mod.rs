@@ -142,7 +142,7 @@ impl CountQuery {
         let view = call.read(Some(options), |licence| self.authorize(licence)).await?;
         call.access_record.set_fields(self.counted);
         call.access_record.set_result(if self.exact { "EXACT" } else { "PUBLISHED" });
-        let provinces = || view.licence().provinces().map(str::to_owned).collect();
+        let provinces = || view.licence().units().map(str::to_owned).collect();
         let figures = match (self.exact, view.licence().may_read(self.counted, "")) {
             (false, _) => Figures::Published,
             (true, Ok(())) => Figures::Exact(provinces()),

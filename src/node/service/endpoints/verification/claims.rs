@@ -193,7 +193,12 @@ pub fn compare_within_budget(
     if let Err(refused) = view.has_guesses_left(person.uid)? {
         return Ok(Err(refused));
     }
-    let verdicts = compare(view, person, claims)?;
+    let mut verdicts = compare(view, person, claims)?;
+    let disputed = view.under_review(person.uid)?;
+    for verdict in verdicts.iter_mut().filter(|it| it.verdict() != Verdict::NotPermitted) {
+        verdict.under_review =
+            matching::held_in(verdict.attribute()).iter().any(|field| disputed.has(*field));
+    }
     let all_match = verdicts.iter().all(is_match);
     let mut wrong = FailedAttempts::default();
     if verdicts.iter().any(|verdict| verdict.verdict() == Verdict::NoMatch) {

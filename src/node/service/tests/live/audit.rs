@@ -18,9 +18,10 @@ use dancu_store::audit::verify::Check;
 use dancu_store::audit::{self, merkle};
 
 /// The methods that read the registry.
-const LOOKUPS: [&str; 22] = [
+const LOOKUPS: [&str; 24] = [
     "Audit/DiscloseAccesses",
     "ChangeFeed/Follow",
+    "ChangeRequests/GetChangeRequest",
     "Consent/Check",
     "Consent/List",
     "Credentials/ReadCredentials",
@@ -33,6 +34,7 @@ const LOOKUPS: [&str; 22] = [
     "PopulationRegistry/FindPersons",
     "PopulationRegistry/ReadPerson",
     "PopulationRegistry/ReadPersonHistory",
+    "Residents/ListResidents",
     "Statistics/CountEvents",
     "Verification/BatchVerify",
     "Verification/ResolveIdentifier",
@@ -43,9 +45,10 @@ const LOOKUPS: [&str; 22] = [
     "Verification/VerifyStream",
 ];
 
-/// The methods that read the audit trail, verify receipts or count people. They are audited too, and some of them succeed with an
-/// empty request.
-const TRAIL: [&str; 8] = [
+/// The methods that read the audit trail, verify receipts, count people or list requests. They are audited too, and some of them succeed
+/// with an empty request.
+const TRAIL: [&str; 9] = [
+    "ChangeRequests/ListChangeRequests",
     "Statistics/CountPopulation",
     "Verification/VerifyReceipt",
     "Audit/AccessHistory",
@@ -57,7 +60,9 @@ const TRAIL: [&str; 8] = [
 ];
 
 /// The methods that write, or check a write. See `write_log.rs` and `write_audit.rs`.
-const WRITES: [&str; 32] = [
+const WRITES: [&str; 34] = [
+    "ChangeRequests/DecideChangeRequest",
+    "ChangeRequests/SubmitChangeRequest",
     "PopulationRegistry/WriteStream",
     "ChangeFeed/DeleteFeed",
     "ChangeFeed/PutFeed",

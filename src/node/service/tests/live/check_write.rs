@@ -14,7 +14,11 @@ pub(super) fn death(person: Key, year: u32) -> Event {
 }
 
 pub(super) fn checking(request_id: &str, write: write::Write) -> CheckWriteRequest {
-    CheckWriteRequest { context: Some(context(request_id)), write: Some(Write { write: Some(write) }) }
+    CheckWriteRequest {
+        preview: false,
+        context: Some(context(request_id)),
+        write: Some(Write { write: Some(write) }),
+    }
 }
 
 impl Server {
@@ -53,7 +57,7 @@ async fn check_fails_like_the_write() {
         let written = server.apply_event(&format!("e-{n}"), event).await.unwrap_err();
         assert_eq!((reported_as(&checked), checked.message()), (reported_as(&written), written.message()));
     }
-    let empty = CheckWriteRequest { context: Some(context("c-9")), write: None };
+    let empty = CheckWriteRequest { preview: false, context: Some(context("c-9")), write: None };
     refused(server.registry().check_write(empty).await, "FIELD_INVALID", "write", Code::InvalidArgument);
     server.shutdown().await;
 }

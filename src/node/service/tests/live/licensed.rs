@@ -119,7 +119,8 @@ pub(super) fn agency() -> Agency {
 }
 
 fn all_operations() -> Vec<Operation> {
-    (1..40).filter_map(|number| Operation::try_from(number).ok()).collect()
+    let all = (1..40).filter_map(|number| Operation::try_from(number).ok());
+    all.filter(|operation| *operation != Operation::Annulment).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

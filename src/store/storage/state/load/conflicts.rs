@@ -31,7 +31,7 @@ use crate::storage::state::position::Position;
 use crate::storage::state::rows::Rows;
 use crate::storage::state::staged::Tables;
 use crate::storage::state::tables::{Table, holder_key, id_key, personal_id_key};
-use crate::storage::state::{OnStall, options};
+use crate::storage::state::{OnStall, options, residents};
 
 /// Number of contested people per write.
 const PEOPLE_PER_WRITE: usize = 1_000;
@@ -80,6 +80,10 @@ impl Loader {
         let (author, contested) = (self.author.clone(), merged.contested);
         let mut building = Building { state, generation, position, author, contested, next: 0 };
         building.remove_contested()?;
+        building.write(|_, rows| {
+            residents::mark_complete(rows);
+            Ok(0)
+        })?;
         Ok(building)
     }
 }
@@ -232,13 +236,19 @@ fn keys_of(person: &Person) -> Vec<Vec<u8>> {
     let active = Some(&person.personal_id).filter(|number| !number.is_empty());
     let numbers = active.into_iter().chain(&person.cancelled_personal_ids);
     let numbers = numbers.map(|number| personal_id_key(number));
-    numbers.chain(aliases_of(person).iter().map(|alias| holder_key(alias, person.uid))).collect()
+    numbers
+        .chain(aliases_of(person).iter().map(|alias| holder_key(alias, person.uid)))
+        .chain(residents::keys_of(person))
+        .collect()
 }
 
 /// Writes the keys of a person whose record already exists.
 fn put_keys(effects: &[Effect], rows: &mut Rows) {
     for effect in effects {
         match effect {
+            Effect::PutPerson { row, .. } => {
+                row.person.iter().for_each(|person| residents::update(rows, None, person));
+            }
             Effect::PutPersonalId { number, row } => rows.put(&personal_id_key(number), row),
             Effect::AddHolder { alias, uid } => {
                 rows.put(&holder_key(alias, *uid), &dancu_proto::store::HolderRow::default());

@@ -17,15 +17,17 @@ use dancu_proto::store::{HolderRow, PersonalIdRow};
 
 use crate::storage::codec;
 use crate::storage::error::StorageError;
-use crate::storage::state::tables::{holder_key, personal_id_key};
+use crate::storage::state::residents;
+use crate::storage::state::tables::{RESIDENTS, holder_key, personal_id_key};
 
-/// The first bytes of keys in the alias table, in their order.
-pub(super) const KINDS: [(u8, SharedKey); 5] = [
-    (b'c', SharedKey::OldId),
-    (b'd', SharedKey::Credential),
-    (b'h', SharedKey::Household),
-    (b'n', SharedKey::Name),
-    (b'p', SharedKey::PersonalId),
+/// The first bytes of keys in the alias table, in their order. Residents of one unit do not conflict.
+pub(super) const KINDS: [(u8, Option<SharedKey>); 6] = [
+    (b'c', Some(SharedKey::OldId)),
+    (b'd', Some(SharedKey::Credential)),
+    (b'h', Some(SharedKey::Household)),
+    (b'n', Some(SharedKey::Name)),
+    (b'p', Some(SharedKey::PersonalId)),
+    (RESIDENTS, None),
 ];
 
 /// The personal id is canceled.
@@ -59,6 +61,11 @@ impl Keys {
     pub fn add_alias(&mut self, alias: &Alias, person: &Person) {
         let flags = if SharedKey::of(alias).is_claimed_by(person) { CLAIMED } else { 0 };
         self.add(&holder_key(alias, person.uid), person.uid, flags);
+    }
+
+    /// Adds a person's rows of the index of residents.
+    pub fn add_residences(&mut self, person: &Person) {
+        residents::keys_of(person).iter().for_each(|key| self.add(key, person.uid, 0));
     }
 
     fn add(&mut self, key: &[u8], uid: u64, flags: u8) {

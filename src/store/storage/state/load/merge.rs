@@ -71,7 +71,7 @@ impl Loader {
         let last = parts.last().map_or(0, |part| part.first + part.rows);
         let contested = Uids::up_to(last);
         // Start with the kinds that have the longest keys, so that the threads finish at about the same time.
-        let (next, order) = (AtomicUsize::new(0), [3, 1, 4, 2, 0]);
+        let (next, order) = (AtomicUsize::new(0), [3, 1, 4, 5, 2, 0]);
         let work = || {
             let mut files = Vec::new();
             while let Some(&kind) = order.get(next.fetch_add(1, Ordering::Relaxed)) {
@@ -110,14 +110,16 @@ impl Loader {
                 heads.push(Reverse((entry, place)));
             }
         }
-        let mut holders = Holders::new(shared, contested);
+        let mut holders = shared.map(|shared| Holders::new(shared, contested));
         let (mut files, mut value) = (Vec::new(), Vec::new());
         let mut file: Option<TableFile<'_>> = None;
         while let Some(mut head) = heads.peek_mut() {
             let Reverse((entry, place)) = &mut *head;
             // A personal id has a single row. Contested people have no keys until they are decided on, so the first row is
             // enough.
-            if holders.add(entry) || shared != SharedKey::PersonalId {
+            if holders.as_mut().is_none_or(|holders| holders.add(entry))
+                || shared != Some(SharedKey::PersonalId)
+            {
                 if let Some(full) = file.take_if(|file| file.bytes() > FILE_BYTES) {
                     files.push(full.finish()?);
                 }
@@ -135,7 +137,7 @@ impl Loader {
                 PeekMut::pop(head);
             }
         }
-        holders.close();
+        holders.iter_mut().for_each(Holders::close);
         files.extend(file.map(TableFile::finish).transpose()?);
         Ok(files)
     }

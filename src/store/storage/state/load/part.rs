@@ -112,6 +112,7 @@ impl<'a> Part<'a> {
         });
         let Some(row) = row else { return Ok(Ok(())) };
         self.put(uid, &row)?;
+        row.person.iter().for_each(|person| self.keys.add_residences(person));
         for effect in &effects {
             match (effect, &row.person) {
                 (Effect::PutPersonalId { number, row }, _) => self.keys.add_personal_id(number, row),

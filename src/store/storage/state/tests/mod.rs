@@ -15,6 +15,7 @@ mod merges;
 mod projection;
 mod property;
 mod requests;
+mod residents;
 mod sealed;
 mod size;
 mod snapshots;

@@ -11,7 +11,7 @@ use serde_json::Value;
 use tonic::Status;
 use tonic_types::StatusExt as _;
 
-use super::questions::CHECK_WRITE;
+use super::questions::{CHECK_WRITE, SUBMIT};
 use super::types::Types;
 use crate::service::dispatch::WRITE_STREAM;
 
@@ -88,7 +88,8 @@ pub fn limit(
     };
     match (one, other) {
         (Err(refused), Ok(done)) | (Ok(done), Err(refused)) => {
-            ((is_write(done) || method == CHECK_WRITE) && counted_refusals(refused) > 0).then_some(REFUSED)
+            let is_evaluated = is_write(done) || [CHECK_WRITE, SUBMIT].contains(&method);
+            (is_evaluated && counted_refusals(refused) > 0).then_some(REFUSED)
         }
         // In a batch that is not atomic, another write can be refused in both registries.
         (Err(one), Err(other)) if counted_refusals(one) != counted_refusals(other) => {
@@ -129,12 +130,14 @@ pub fn changed(text: &str) -> bool {
     text.contains("/changed=1") || text.contains("/created=")
 }
 
-/// Normalizes one line of a response. The values of times may differ between the registries, but their presence must not.
+/// Normalizes one line of a response. The values of times, and of the IDs of change requests, may differ between the registries, but
+/// their presence must not.
 fn common(line: &str) -> Option<&str> {
-    let (path, _) = line.split_once('=').unwrap_or((line, ""));
+    let (path, value) = line.split_once('=').unwrap_or((line, ""));
     let name = path.rsplit('/').next().unwrap_or_default();
     let is_time = name.ends_with("_ms") || name == "iat";
-    (!OWN.contains(&name)).then_some(if is_time { path } else { line })
+    let is_id = value.split_once('-').is_some_and(|(day, hash)| day.len() == 8 && hash.len() == 8);
+    (!OWN.contains(&name)).then_some(if is_time || is_id { path } else { line })
 }
 
 /// Replaces a signed value in a line with its decoded content.

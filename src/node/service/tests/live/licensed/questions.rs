@@ -28,6 +28,13 @@ pub type Question = (&'static str, Vec<u8>);
 
 pub const CHECK_WRITE: &str = "PopulationRegistry/CheckWrite";
 
+pub const SUBMIT: &str = "ChangeRequests/SubmitChangeRequest";
+pub const DECIDE: &str = "ChangeRequests/DecideChangeRequest";
+pub const RESIDENTS: &str = "Residents/ListResidents";
+
+/// Stands for the ID of the agency's latest change request.
+pub const LATEST: &str = "latest";
+
 pub const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 
 /// A context with a unique request id that confirms every plausibility warning.
@@ -48,7 +55,7 @@ pub fn named() -> Person {
 
 /// All requests. Those that may deactivate the record come last.
 pub fn questions(of: &About) -> Vec<Question> {
-    [reads(of), verifications(of), writes(of), papers(of), events(of), last(of)].concat()
+    [reads(of), verifications(of), writes(of), papers(of), events(of), of_communes(of), last(of)].concat()
 }
 
 #[rustfmt::skip]
@@ -142,7 +149,7 @@ fn writes(of: &About) -> Vec<Question> {
     let paper = Credential { r#type: CredentialType::Passport.into(), number: "P".into(), ..Credential::default() };
     let updated = Some(Person { credentials: vec![paper], ..of.like.clone() });
     let place = || Some(NewPersonalId { place_code: "001".into() });
-    let check = |kind: Kind| CheckWriteRequest { context: fresh(), write: Some(Write { write: Some(kind) }) }.encode_to_vec();
+    let check = |kind: Kind| CheckWriteRequest { preview: true, context: fresh(), write: Some(Write { write: Some(kind) }) }.encode_to_vec();
     let unchanged = UpdatePerson { key: key(), person: Some(of.like.clone()), expected_record_revision: 0 };
     vec![
         (CHECK_WRITE, check(Kind::Update(unchanged.into()))),
@@ -225,12 +232,67 @@ fn events(of: &About) -> Vec<Question> {
     let write = |life: &Life| Write { write: Some(Kind::Event(event(life).into())) };
     let batch = |writes, atomicity: Atomicity| CommitBatchRequest { context: fresh(), writes, atomicity: atomicity.into() };
     let each = |life: &Life| [
-        (CHECK_WRITE, CheckWriteRequest { context: fresh(), write: Some(write(life)) }.encode_to_vec()),
+        (CHECK_WRITE, CheckWriteRequest { preview: true, context: fresh(), write: Some(write(life)) }.encode_to_vec()),
         ("PopulationRegistry/CommitBatch", batch(vec![write(life), write(&impossible)], Atomicity::AllOrNothing).encode_to_vec()),
         ("PopulationRegistry/CommitBatch", batch(vec![write(life)], Atomicity::Each).encode_to_vec()),
         ("PopulationRegistry/CommitEvent", CommitEventRequest { context: fresh(), event: Some(event(life)) }.encode_to_vec()),
     ];
     events.iter().flat_map(each).collect()
+}
+
+/// The commune of a person's permanent residence, or any commune.
+pub fn commune_of(person: &Person) -> String {
+    let home = person.permanent_residence.iter().flat_map(dancu_domain::units::communes_of).next();
+    home.map_or("00004", |commune| commune.code).to_owned()
+}
+
+/// The lists and the counts of the person's commune, and a report from its submission to its review. They change no record.
+#[rustfmt::skip]
+pub fn reports(of: &About) -> Vec<Question> {
+    let residents = |kind: ResidenceKind| ListResidentsRequest { context: fresh(), commune_code: commune_of(&of.like), kind: kind.into(), ..Default::default() };
+    let by = vec![StatisticsGroup::Commune.into(), StatisticsGroup::Gender.into()];
+    let fields = [PersonField::BirthName, PersonField::PermanentResidence].map(i32::from).into();
+    let list = |submitted| ("ChangeRequests/ListChangeRequests", ListChangeRequestsRequest { context: fresh(), submitted, ..Default::default() }.encode_to_vec());
+    vec![
+        (RESIDENTS, residents(ResidenceKind::Permanent).encode_to_vec()),
+        (RESIDENTS, residents(ResidenceKind::Temporary).encode_to_vec()),
+        ("Statistics/CountPopulation", CountPopulationRequest { context: fresh(), exact: true, by, ..Default::default() }.encode_to_vec()),
+        (SUBMIT, SubmitChangeRequestRequest { context: fresh(), key: by_uid(of.uid), fields, evidence: "a passport".into(), write: None }.encode_to_vec()),
+        list(false),
+        step(ChangeRequestAction::Accept, None),
+        ("Verification/Verify", with_receipt(of).encode_to_vec()),
+        ("ChangeRequests/GetChangeRequest", GetChangeRequestRequest { context: fresh(), id: LATEST.into() }.encode_to_vec()),
+        step(ChangeRequestAction::Correct, None),
+        list(true),
+    ]
+}
+
+/// A step of the agency's latest change request.
+pub fn step(action: ChangeRequestAction, write: Option<Kind>) -> Question {
+    let (id, write) = (LATEST.into(), write.map(|kind| Write { write: Some(kind) }));
+    let step = DecideChangeRequestRequest {
+        context: fresh(),
+        id,
+        action: action.into(),
+        write,
+        ..Default::default()
+    };
+    (DECIDE, step.encode_to_vec())
+}
+
+pub fn proposal(write: Kind) -> Question {
+    let write = Some(Write { write: Some(write) });
+    (SUBMIT, SubmitChangeRequestRequest { context: fresh(), write, ..Default::default() }.encode_to_vec())
+}
+
+fn of_communes(of: &About) -> Vec<Question> {
+    let on = Some(PartialDate { year: 2000, ..TODAY });
+    let marriage = Marriage { one: by_uid(of.uid), other: by_uid(of.other), unregistered: None, on };
+    let events =
+        [Life::Marriage(marriage), Life::Death(Death { person: by_uid(of.uid), on, missing: false })];
+    let proposals =
+        events.map(|life| proposal(Kind::Event(Event { event: Some(life), source: None }.into())));
+    [reports(of), proposals.into(), vec![step(ChangeRequestAction::Approve, None)]].concat()
 }
 
 fn last(of: &About) -> Vec<Question> {

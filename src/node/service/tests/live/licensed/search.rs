@@ -19,6 +19,7 @@
 //! `protected` covers the data of protected people.
 
 mod protected;
+mod requests;
 mod secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,8 +29,8 @@ use dancu_domain::population::{PEOPLE, Population};
 use dancu_domain::statistics::FIELDS;
 use dancu_proto::registry::change_feed_client::ChangeFeedClient;
 use dancu_proto::registry::{
-    Address, Feed, FeedCursor, FindPersonsResponse, FollowRequest, FollowResponse, PutFeedRequest,
-    UnitEdition, VerifyReceiptRequest, VerifyResponse,
+    Address, Feed, FeedCursor, FindPersonsResponse, FollowRequest, FollowResponse, ListResidentsRequest,
+    PutFeedRequest, UnitEdition, VerifyReceiptRequest, VerifyResponse,
 };
 use dancu_testkit::seeds::{repeat, seeds};
 use prost::Message as _;
@@ -41,7 +42,9 @@ use super::answers::{
     REFUSED, STANDING, UNCHANGED, WRITTEN, changed, counted_refusals, differ_in_standing, limit,
     lines_only_in, normalized,
 };
-use super::questions::{About, CHECK_WRITE, by_uid, fresh, questions, with_receipt};
+use super::questions::{
+    About, CHECK_WRITE, RESIDENTS, SUBMIT, by_uid, commune_of, fresh, questions, with_receipt,
+};
 use super::types::{KnownValues, Types, with_field_of};
 use super::{raw, *};
 use dancu_store::testing::defect::Defect;
@@ -73,6 +76,10 @@ type SeedOutcome = Result<Option<&'static str>, String>;
 struct Registers {
     servers: [Server; 2],
     agencies: [Licensed; 2],
+    /// The connections of a second officer of the agency.
+    approvers: [Licensed; 2],
+    /// The IDs of the change requests that the agency has submitted in the current seed.
+    submitted: [parking_lot::Mutex<Vec<String>>; 2],
     types: Types,
     asked: BTreeSet<&'static str>,
     /// The number of successful requests that identified someone by a token.
@@ -93,10 +100,16 @@ impl Registers {
     async fn without_people() -> Self {
         let ready = || Server::ready(LimitsConfig::default());
         let servers: [Server; 2] = tokio::join!(ready(), ready()).into();
-        let agencies = [servers[0].licensed().await, servers[1].licensed().await];
+        let officer = async |id| {
+            let at = |n: usize| servers[n].licensed_with(Principal::officer(AGENCY, id, ""));
+            [at(0).await, at(1).await]
+        };
+        let (agencies, approvers) = (officer("1").await, officer("2").await);
         let registers = Self {
             servers,
             agencies,
+            approvers,
+            submitted: Default::default(),
             types: Types::new(),
             asked: BTreeSet::new(),
             by_token: 0,
@@ -193,7 +206,8 @@ impl Registers {
     }
 
     /// Gives the agency random permissions that exclude the hidden field, with or without tokens.
-    async fn license(&self, hidden: PersonField, tokens: bool, random: &mut ChaCha8Rng) -> AccessPolicy {
+    async fn license(&self, case: &Case, tokens: bool, random: &mut ChaCha8Rng) -> AccessPolicy {
+        let hidden = case.hidden;
         let share = *[0.1, 0.5, 0.95].choose(random).unwrap();
         let shown = |field: &PersonField| *field != hidden;
         let attributes = (1..40).filter_map(|number| Attribute::try_from(number).ok());
@@ -218,10 +232,19 @@ impl Registers {
         };
         use PersonField::{CurrentResidence, PermanentResidence, TemporaryResidences};
         let is_home = [CurrentResidence, PermanentResidence, TemporaryResidences].contains(&hidden);
-        let provinces = if !is_home && random.random_ratio(1, 5) { vec!["01".into()] } else { Vec::new() };
+        let (provinces, communes) = match random.random_range(0..6) {
+            0 if !is_home => (vec!["01".into()], Vec::new()),
+            1 if !is_home => (Vec::new(), vec![commune_of(&case.about.like)]),
+            _ => Default::default(),
+        };
         let guesses_per_person = *[2, 1000].choose(random).unwrap();
         for server in &self.servers {
-            let agency = Agency { provinces: provinces.clone(), guesses_per_person, ..agency() };
+            let agency = Agency {
+                provinces: provinces.clone(),
+                communes: communes.clone(),
+                guesses_per_person,
+                ..agency()
+            };
             // This deletes the token key of an earlier seed, which would keep the agency token-only.
             server.put(narrow(), Agency { policies: Vec::new(), ..agency.clone() }).await;
             server.put(policy.clone(), agency).await;
@@ -232,12 +255,11 @@ impl Registers {
     /// Sends the requests of one seed to both registries and compares the responses.
     async fn search(&mut self, seed: u64) -> SeedOutcome {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
-        let Some(Case { about, known, hidden }) = self.people(seed, &mut random).await else {
-            return Ok(Some(NONE));
-        };
-        self.first_uid = about.other;
+        let Some(case) = self.people(seed, &mut random).await else { return Ok(Some(NONE)) };
         let tokens = seed.is_multiple_of(2);
-        let policy = self.license(hidden, tokens, &mut random).await;
+        let policy = self.license(&case, tokens, &mut random).await;
+        let Case { about, known, hidden } = case;
+        (self.first_uid, self.submitted) = (about.other, Default::default());
         // Skip statistics for an agency that may read all counted fields. It learns nothing new from them, and they differ
         // because of earlier seeds' people.
         let counts = FIELDS.iter().all(|field| policy.read().any(|read| read == *field));
@@ -336,7 +358,11 @@ impl Registers {
     }
 
     async fn ask(&self, n: usize, method: &str, message: &[u8]) -> Result<String, String> {
+        if method.starts_with("ChangeRequests/") {
+            return normalized(&self.types, method, self.call_requests(n, method, message).await);
+        }
         let path = format!("/dancu.registry.v1.{method}");
+        let message = if method == RESIDENTS { &self.residents_of_this_seed(message) } else { message };
         let mut answer = raw::call(&self.agencies[n].channel, &path, message.to_vec().into()).await;
         // A count takes longer while the machine is busy.
         while method.starts_with("Statistics/") && self.is_counting(method, &answer) {
@@ -354,6 +380,13 @@ impl Registers {
         page.persons.retain(|found| found.person.as_ref().unwrap().uid >= self.first_uid);
         page.next_page.clear();
         page.encode_to_vec().into()
+    }
+
+    /// Starts a list of residents after earlier seeds' people.
+    fn residents_of_this_seed(&self, request: &[u8]) -> Vec<u8> {
+        let page = ListResidentsRequest::decode(request).unwrap();
+        let after_uid = page.after_uid.max(self.first_uid.saturating_sub(1));
+        ListResidentsRequest { after_uid, ..page }.encode_to_vec()
     }
 
     fn is_counting(&self, method: &str, answer: &Result<Option<bytes::Bytes>, Status>) -> bool {
@@ -432,7 +465,7 @@ const CROWD: [(Gender, u32); 4] =
 
 /// A member of such a group, with a distinct name.
 fn of_crowd(index: u64, (gender, year): (Gender, u32)) -> Person {
-    let (unit_code, unit_edition) = ("01".to_owned(), UnitEdition::V34.into());
+    let (unit_code, unit_edition) = ("00004".to_owned(), UnitEdition::V34.into());
     Person {
         birth_name: Population::new(1).person(index).birth_name,
         birth_date: Some(PartialDate { year, month: 1, day: 1 }),
@@ -510,7 +543,7 @@ fn search_finds_seeded_defects() {
     let of_fields = of_fields.map(|defect| (defect, "licence_tells_no_field_that_it_does_not_name"));
     let of_secrets = of_secrets
         .map(|defect| (defect, "secrets::licence_tells_no_past_standing_or_token_that_it_does_not_cover"));
-    let of_protections = [Defect::UnveiledPast, Defect::UnveiledHousehold]
+    let of_protections = [Defect::UnveiledPast, Defect::UnveiledHousehold, Defect::UnveiledResidents]
         .map(|defect| (defect, "protected::licence_tells_no_protected_data_without_the_right"));
     for (defect, test) in of_fields.into_iter().chain(of_secrets).chain(of_protections) {
         let mut search = std::process::Command::new(std::env::current_exe().unwrap());

@@ -2,14 +2,16 @@
 //! except `SEE_PROTECTED` sends the same reads, verifications and writes to both. There are no exceptions: all responses must be
 //! equal, also after the agency's own writes.
 
+use dancu_proto::registry::change_requests_client::ChangeRequestsClient;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    Adoption, Birth, CheckWriteRequest, DiscloseAccessesRequest, HouseholdRole, MergePersons, Move, Mover,
-    ProtectionKind, Provenance, ReadHouseholdRequest, ResidenceKind, TemporaryResidence, UpdatePerson,
+    Adoption, Birth, ChangeRequestAction as Action, CheckWriteRequest, DiscloseAccessesRequest,
+    HouseholdRole, MergePersons, Move, Mover, ProtectionKind, Provenance, ReadHouseholdRequest,
+    ResidenceKind, SubmitChangeRequestRequest, TemporaryResidence, UpdatePerson,
 };
 
 use super::super::protection::{address, commit, order};
-use super::super::questions::{Probe, Question, probes};
+use super::super::questions::{Probe, Question, probes, proposal, reports, step};
 use super::*;
 
 /// The number of seeds in a default run.
@@ -18,7 +20,10 @@ const SEEDS: u64 = 45;
 /// After this many seeds the registries are replaced, because searches, snapshots and counts slow down as they grow.
 const SEEDS_PER_PAIR: usize = 50;
 
-const PROVINCES: [&str; 3] = ["01", "46", "79"];
+/// Three provinces, and two communes of the first.
+const PLACES: [&str; 5] = ["01", "46", "79", HOME, "00070"];
+/// Where the people live who are not protected.
+const HOME: &str = "00004";
 
 /// What the registries differ in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +58,7 @@ fn called(given: &str) -> Option<PersonName> {
 
 /// The person with random whereabouts. `file` is a household that has a head.
 fn living_somewhere(person: Person, file: &str, random: &mut ChaCha8Rng) -> Person {
-    let mut somewhere = || address(PROVINCES.choose(random).unwrap()).filter(|_| random.random_ratio(3, 4));
+    let mut somewhere = || address(PLACES.choose(random).unwrap()).filter(|_| random.random_ratio(3, 4));
     let (permanent_residence, current_residence, stay) = (somewhere(), somewhere(), somewhere());
     let households = [
         (String::new(), HouseholdRole::Unspecified),
@@ -115,7 +120,7 @@ impl Registers {
         let file = format!("HS{seed}");
         let (residence_file_no, household_role) = (file.clone(), HouseholdRole::Head.into());
         let head = Person {
-            permanent_residence: address("01"),
+            permanent_residence: address(HOME),
             residence_file_no,
             household_role,
             ..woman(seed, 0)
@@ -142,7 +147,7 @@ impl Registers {
 
     /// Two women each give birth, and each child is adopted by another woman. The second registry swaps the birth mothers.
     async fn seal_past(&self, seed: u64, random: &mut ChaCha8Rng) -> Scene {
-        let at_home = |n| added(Person { permanent_residence: address("01"), ..woman(seed, n) });
+        let at_home = |n| added(Person { permanent_residence: address(HOME), ..woman(seed, n) });
         let (women, revision) = self.apply(["G01"; 2], |_| (0..4).map(at_home).collect()).await;
         let child = |given: &str, province: &str| Person {
             birth_name: called(given),
@@ -164,7 +169,7 @@ impl Registers {
         };
         self.apply(["G01"; 2], |_| vec![adopted(0), adopted(1)]).await;
         let moves =
-            |_| children.iter().map(|uid| moved(*uid, address("01"), ResidenceKind::Permanent, "")).collect();
+            |_| children.iter().map(|uid| moved(*uid, address(HOME), ResidenceKind::Permanent, "")).collect();
         self.apply(["H46", "H79"], moves).await;
         let seals = |_| children.iter().map(|uid| order(*uid, ProtectionKind::Past)).collect();
         let (_, last_revision) = self.apply(["H46", "H79"], seals).await;
@@ -189,12 +194,26 @@ impl Registers {
             sensitive: true,
             ..narrow()
         };
-        let province = PROVINCES.choose(random).filter(|_| random.random_ratio(1, 3));
-        let agency = Agency { provinces: Vec::from_iter(province.map(|it| (*it).to_owned())), ..agency() };
+        let scope = PLACES.choose(random).filter(|_| random.random()).map(|code| (*code).to_owned());
+        let (provinces, communes) = scope.into_iter().partition(|code| code.len() == 2);
+        let agency = Agency { provinces, communes, ..agency() };
         tokio::join!(
             self.servers[0].put(policy.clone(), agency.clone()),
             self.servers[1].put(policy, agency)
         );
+    }
+
+    /// Has another agency report an error in each person's record.
+    async fn report_by_another(&self, people: &[u64]) {
+        for (server, uid) in
+            self.servers.iter().flat_map(|server| people.iter().map(move |uid| (server, uid)))
+        {
+            let (key, fields) = (by_uid(*uid), vec![PersonField::BirthDate.into()]);
+            let evidence = "a letter".into();
+            let report =
+                SubmitChangeRequestRequest { context: by_another(), key, fields, evidence, write: None };
+            ChangeRequestsClient::new(server.channel.clone()).submit_change_request(report).await.unwrap();
+        }
     }
 
     /// Sends a request to both registries. Returns the common response, or the description of a leak.
@@ -223,8 +242,13 @@ impl Registers {
         }
         let about = About { revision, ..about };
         let mut asked = aimed(&about, secret != Secret::Mark && random.random_ratio(3, 4), &mut random);
+        asked.extend(reports(&about));
+        if secret != Secret::Mark {
+            self.report_by_another(&people).await;
+            asked.extend(decisions(&about, &mut random));
+        }
         let mut texts = Types::texts(&about.like.encode_to_vec(), 0);
-        texts.extend(PROVINCES.map(str::to_owned));
+        texts.extend(PLACES.map(str::to_owned));
         texts.extend(["phone_numbers", "permanent_residence", "residence_file_no"].map(str::to_owned));
         let known = KnownValues { numbers: [people, vec![revision, last_revision]].concat(), texts };
         for _ in 0..QUESTIONS {
@@ -318,7 +342,7 @@ fn aimed(about: &About, is_of_past: bool, random: &mut ChaCha8Rng) -> Vec<Questi
     let writes = [
         replaced(*uid, like.clone()),
         Kind::Create(CreatePerson { person: Some(like.clone()), accept_existing: true }.into()),
-        moved(*uid, address(PROVINCES.choose(random).unwrap()), ResidenceKind::Current, ""),
+        moved(*uid, address(PLACES.choose(random).unwrap()), ResidenceKind::Current, ""),
         moved(*other, address("46"), ResidenceKind::Permanent, file),
         life(Life::Death(Death { person: by_uid(*other), on: Some(TODAY), missing: false })),
         life(Life::Birth(Birth { child, mother: by_uid(*uid), ..Birth::default() })),
@@ -326,9 +350,25 @@ fn aimed(about: &About, is_of_past: bool, random: &mut ChaCha8Rng) -> Vec<Questi
     ];
     // Nothing is confirmed, so that the responses list all warnings.
     let context = || fresh().map(|it| RequestContext { confirmed: Vec::new(), ..it });
-    let check = |write| CheckWriteRequest { context: context(), write: Some(Write { write: Some(write) }) };
+    let check = |write| CheckWriteRequest {
+        preview: true,
+        context: context(),
+        write: Some(Write { write: Some(write) }),
+    };
     all.extend(writes.map(|write| (CHECK_WRITE, check(write).encode_to_vec())));
     all
+}
+
+/// Corrects the latest report with a move, then proposes and approves a write. The queue is listed after each.
+fn decisions(about: &About, random: &mut ChaCha8Rng) -> Vec<Question> {
+    let kind = *[ResidenceKind::Permanent, ResidenceKind::Current].choose(random).unwrap();
+    let moves = moved(about.uid, address(PLACES.choose(random).unwrap()), kind, "");
+    let dies = life(Life::Death(Death { person: by_uid(about.other), on: Some(TODAY), missing: false }));
+    let proposed =
+        [moves.clone(), dies, replaced(about.uid, about.like.clone())].choose(random).unwrap().clone();
+    let steps = [step(Action::Correct, Some(moves)), proposal(proposed), step(Action::Approve, None)];
+    let lists = || reports(about).into_iter().filter(|(method, _)| method.contains("/List"));
+    steps.into_iter().flat_map(|step| std::iter::once(step).chain(lists())).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,0 +1,206 @@
+//! Change requests: who reviews them, where they are filed, and what each caller may see of them. `command::requests` takes their
+//! steps.
+//!
+//! ```text
+//!  report ──► REPORTED ──accept──► UNDER_REVIEW ──correct──► AWAITING_APPROVAL ──approve──► APPLIED
+//!                                       ▲                       │        ▲
+//!                                       └── reject, withdraw ───┘        └── propose, or a move that another agency must confirm
+//! ```
+//!
+//! A correction that needs no approval is applied at once. Any other rejection or withdrawal closes the request.
+//!
+//! # Queues
+//!
+//! An open request is filed in the queue of each commune and province in which its person has a residence, and in the national
+//! one. It follows the person through every move. A queue is only an index: [`role`] decides who sees a request, from the same
+//! veiled record as any other access.
+//!
+//! # Deliberately absent
+//!
+//! * A stored commune. It would go stale, and would tell a reporter where the person lives.
+//! * Sequential IDs. A gap would reveal a request that is hidden from the caller, such as a protected person's move.
+//! * A mark in the record. It would create a version, and so invalidate every proposal about the person.
+
+use std::collections::BTreeSet;
+
+use dancu_messages::api;
+use dancu_proto::error::reject;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
+    ChangeRequest, ChangeRequestAction as Action, ChangeRequestKind as Kind, ChangeRequestState as State,
+    DecideChangeRequestRequest, ErrorReason, Operation, Person, Rejection, SubmitChangeRequestRequest,
+    UnitEdition, Write,
+};
+
+use crate::policy::Licence;
+use crate::policy::check::line;
+use crate::policy::refusal::named;
+use crate::units::{self, Territory};
+use crate::{access, validate};
+
+/// The maximum length of evidence and of a note.
+const TEXT_CHARS: usize = 1000;
+/// The maximum length of an ID in a request.
+const ID_CHARS: usize = 40;
+/// The queue of all open requests.
+const NATIONAL: &str = "*";
+
+/// A caller's relation to a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// The caller's agency submitted it, and learns its state.
+    Submitter,
+    /// The caller sees all of it, and may decide it.
+    Reviewer,
+}
+
+/// What the caller's view of the registry says about the people of a request.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Reach {
+    /// The caller has access to the first of them.
+    pub is_covered: bool,
+    /// A protection hides something about one of them from the caller.
+    pub is_veiled: bool,
+}
+
+impl Reach {
+    /// Combines the reach of each person of a request, in their order.
+    pub fn of_all(people: impl IntoIterator<Item = Self>) -> Self {
+        let and = |first: Self, other: Self| Self { is_veiled: first.is_veiled || other.is_veiled, ..first };
+        people.into_iter().reduce(and).unwrap_or_default()
+    }
+}
+
+/// The role of a caller from `agency`; `None` if the request does not exist for it.
+pub fn role(licence: &Licence, agency: &str, request: &ChangeRequest, reach: Reach) -> Option<Role> {
+    let is_own = submitter(request) == Some(agency);
+    let is_routed = match request.kind() {
+        Kind::ProtectedMove => {
+            reach.is_covered && licence.sees_protected() && licence.may(Operation::Protect, "").is_ok()
+        }
+        Kind::Proposal if is_own => true,
+        // An agency that could not find its own report among those to review would know that the person is protected.
+        _ => reach.is_covered && (is_own || !reach.is_veiled),
+    };
+    if is_routed && may_review(licence).is_ok() {
+        Some(Role::Reviewer)
+    } else {
+        is_own.then_some(Role::Submitter)
+    }
+}
+
+/// Checks that the caller reviews requests at all.
+///
+/// # Errors
+/// `OPERATION_NOT_PERMITTED`, `ATTRIBUTE_NOT_PERMITTED`.
+pub fn may_review(licence: &Licence) -> Result<(), Rejection> {
+    licence.may(Operation::Approve, "").or_else(|_| licence.may(Operation::Review, ""))?;
+    licence.may_read_whole()
+}
+
+/// The agency that submitted a request. The registry itself opens those for moves, and does not tell the agency of the move.
+pub fn submitter(request: &ChangeRequest) -> Option<&str> {
+    let first = request.steps.first().filter(|_| matches!(request.kind(), Kind::Report | Kind::Proposal));
+    first.map(|step| step.agency_id.as_str())
+}
+
+/// Whether a request can take further steps.
+pub fn is_open(request: &ChangeRequest) -> bool {
+    matches!(request.state(), State::Reported | State::UnderReview | State::AwaitingApproval)
+}
+
+/// A request as a caller in this role gets it.
+pub fn shown(mut request: ChangeRequest, role: Role, licence: &Licence, agency: &str) -> ChangeRequest {
+    if role == Role::Submitter {
+        // The other steps would name the person's commune, and their notes may contain values.
+        request.steps.retain(|step| step.agency_id == agency);
+    }
+    request.write.take_if(|write| role == Role::Submitter || licence.may_do(write, "").is_err());
+    if request.write.is_none() {
+        request.confirmed.clear();
+    }
+    ChangeRequest { person_uid: licence.known(request.person_uid), ..request }
+}
+
+/// The queues in which the caller finds the requests that it reviews.
+pub fn queues_to_review(licence: &Licence, agency: &str) -> Vec<String> {
+    let units = licence.units().chain((!licence.is_of_provinces()).then_some(NATIONAL));
+    units.map(str::to_owned).chain([queue_of_proposals(agency)]).collect()
+}
+
+/// The queue of everything that an agency has submitted. Closed requests stay in it.
+pub fn queue_of_submitter(agency: &str) -> String {
+    format!("={agency}")
+}
+
+/// The queue of an agency's own open proposals.
+pub(crate) fn queue_of_proposals(agency: &str) -> String {
+    format!("@{agency}")
+}
+
+/// The queues of the open requests about a person.
+pub(crate) fn queues_of(person: &Person) -> BTreeSet<&'static str> {
+    let stays = person.temporary_residences.iter().filter_map(|stay| stay.address.as_ref());
+    let mut queues = BTreeSet::from([NATIONAL]);
+    for address in person.permanent_residence.iter().chain(&person.current_residence).chain(stays) {
+        queues.extend(Territory::of(Some(address)).province(UnitEdition::V34).map(|unit| unit.code));
+        queues.extend(units::communes_of(address).iter().map(|commune| commune.code));
+    }
+    queues
+}
+
+/// The rejection for a request that does not exist for the caller.
+pub fn unknown() -> Rejection {
+    reject(ErrorReason::ChangeRequestUnknown, "id", api::CHANGE_REQUEST_NOT_FOUND)
+}
+
+/// Validates the ID of a request, or the position in a list if `least` is 0.
+///
+/// # Errors
+/// `FIELD_INVALID`.
+pub fn check_id(id: &str, field: &str, least: usize) -> Result<(), Rejection> {
+    line(id, field, least, ID_CHARS)
+}
+
+/// Validates a new request.
+///
+/// # Errors
+/// Any reason of `INVALID_ARGUMENT`.
+pub fn check_submission(asked: &SubmitChangeRequestRequest) -> Result<(), Rejection> {
+    line(&asked.evidence, "evidence", usize::from(asked.write.is_none()), TEXT_CHARS)?;
+    match &asked.write {
+        Some(_) if asked.key.is_some() || !asked.fields.is_empty() => {
+            Err(reject(ErrorReason::FieldInvalid, "write", api::CHANGE_REQUEST_REPORT_OR_PROPOSAL))
+        }
+        Some(write) => check_write(write),
+        None => validate::key(asked.key.as_ref(), "key").and(access::fields(&asked.fields).map(drop)),
+    }
+}
+
+/// Validates a step.
+///
+/// # Errors
+/// Any reason of `INVALID_ARGUMENT`.
+pub fn check_step(asked: &DecideChangeRequestRequest) -> Result<(), Rejection> {
+    check_id(&asked.id, "id", 1)?;
+    match (asked.action(), &asked.write) {
+        (Action::Unspecified | Action::Report | Action::Propose, _) => {
+            return Err(reject(ErrorReason::FieldInvalid, "action", api::CHANGE_REQUEST_ACTION_VALUES));
+        }
+        (Action::Correct, Some(write)) => check_write(write)?,
+        (_, Some(_)) => {
+            return Err(reject(ErrorReason::FieldInvalid, "write", api::CHANGE_REQUEST_WRITE_UNEXPECTED));
+        }
+        (_, None) => {}
+    }
+    line(&asked.note, "note", usize::from(asked.action() == Action::Reject), TEXT_CHARS)
+}
+
+/// A token would mean nothing to an approver from another agency.
+fn check_write(write: &Write) -> Result<(), Rejection> {
+    validate::write(write)?;
+    match named(write).into_iter().find(|(_, key)| matches!(key.key, Some(Key::Token(_)))) {
+        Some((field, _)) => Err(reject(ErrorReason::FieldInvalid, field, api::CHANGE_REQUEST_NO_TOKENS)),
+        None => Ok(()),
+    }
+}

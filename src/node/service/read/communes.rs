@@ -1,0 +1,107 @@
+//! Reads for the work of communes: their residents, and change requests.
+
+use dancu_domain::fields::Fields;
+use dancu_domain::requests::{self, Reach, Role};
+use dancu_domain::units::Unit;
+use dancu_messages::api;
+use dancu_proto::error::reject;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{ChangeRequest, ErrorReason, Person, ResidenceKind};
+use tonic::Status;
+
+use super::LicensedView;
+use crate::raft::Resolved;
+
+/// A change request that exists for the caller. Only [`LicensedView::disclose_request`] prepares it for a response.
+pub(in crate::service) struct FoundRequest {
+    pub request: ChangeRequest,
+    pub role: Role,
+    people: Vec<u64>,
+}
+
+impl LicensedView {
+    /// Checks that the cluster has reached a version.
+    ///
+    /// # Errors
+    /// `CLUSTER_STATE`.
+    pub fn require_level(&self, needed: u32) -> Result<(), Status> {
+        let detail = api::MethodNeedsClusterVersion { needed, current: self.level() };
+        if self.level() >= needed {
+            Ok(())
+        } else {
+            Err(reject(ErrorReason::ClusterState, "", detail).into())
+        }
+    }
+
+    /// Whether every record is in the index of residents.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn has_resident_index(&self) -> Result<bool, Status> {
+        self.state.has_resident_index().map_err(|error| self.failed(&error))
+    }
+
+    /// The veiled records of the next `limit` people in a commune's index, and the uid after which to continue. Call
+    /// [`LicensedView::record_shown_person`] for each person in the response. Blocks.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn candidates(
+        &self,
+        commune: &'static Unit,
+        kind: ResidenceKind,
+        after: u64,
+        limit: usize,
+    ) -> Result<(Vec<Person>, Option<u64>), Status> {
+        self.state.residents(commune, kind, after, limit).map_err(|error| self.failed(&error))
+    }
+
+    /// The fields of a person that are under review.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn under_review(&self, uid: u64) -> Result<Fields, Status> {
+        self.state.under_review(uid).map_err(|error| self.failed(&error))
+    }
+
+    /// See [`StateView::queued`](crate::raft::StateView::queued).
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn queued(&self, queues: &[String], after: &str, limit: usize) -> Result<Vec<String>, Status> {
+        self.state.queued(queues, after, limit).map_err(|error| self.failed(&error))
+    }
+
+    /// A change request, if it exists for a caller from this agency.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn change_request(&self, id: &str, agency: &str) -> Result<Option<FoundRequest>, Status> {
+        let row = self.state.change_request(id).map_err(|error| self.failed(&error))?.unwrap_or_default();
+        let Some(request) = row.request else { return Ok(None) };
+        let reach = row.people.iter().map(|uid| self.reach(*uid)).collect::<Result<Vec<_>, _>>()?;
+        let role = requests::role(&self.licence, agency, &request, Reach::of_all(reach));
+        Ok(role.map(|role| FoundRequest { request, role, people: row.people }))
+    }
+
+    fn reach(&self, uid: u64) -> Result<Reach, Status> {
+        let is_covered =
+            match self.state.resolve(&Key::PersonUid(uid).into()).map_err(|error| self.failed(&error))? {
+                Resolved::Found { row, .. } => row.person.is_some_and(|person| self.licence.covers(&person)),
+                Resolved::NotFound | Resolved::Ambiguous => false,
+            };
+        Ok(Reach { is_covered, is_veiled: self.veil(uid)?.is_drawn() })
+    }
+
+    /// A request as the caller gets it. A reviewer reads personal data in it, so its people are added to the audit record.
+    pub fn disclose_request(
+        &self,
+        FoundRequest { request, role, people }: FoundRequest,
+        agency: &str,
+    ) -> ChangeRequest {
+        if role == Role::Reviewer {
+            people.into_iter().for_each(|uid| self.record_shown_person(uid));
+        }
+        requests::shown(request, role, &self.licence, agency)
+    }
+}
