@@ -47,6 +47,7 @@ mod cluster_statistics;
 mod cluster_tls;
 mod cluster_token;
 mod cluster_upgrade;
+mod communes;
 mod console_lists;
 mod console_register;
 mod data_format;

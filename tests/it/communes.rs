@@ -1,0 +1,126 @@
+//! Tests the work of a commune through the command line, with the agencies of the sample file `cluster/policy.toml`.
+
+use dancu_harness::command;
+use dancu_harness::{Cluster, TIMEOUT};
+use serde_json::{Value, json};
+
+use crate::register_tools::Clerk;
+
+const SAMPLE_POLICIES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster/policy.toml");
+const PERSON: &str = "001190987654";
+const COMMUNE: &str = "UBND.00070";
+
+/// Applies the sample policies, and returns the registrar, the bank, and the commune's clerk and chief. Each tries all nodes.
+fn agencies(cluster: &Cluster) -> [Clerk; 4] {
+    let addresses = cluster.fleet.client_addresses().join(",");
+    let does = |arguments: &[&str]| command::json(command::dancu(arguments).arg("--json"), 0);
+    does(&["policy", "apply", SAMPLE_POLICIES, "-e", &addresses]);
+    let root = cluster.certified.root().to_str().unwrap();
+    let holder = |subject: &[&str], purpose| {
+        let issued = does(&[&["certs", "issue", "--folder", root], subject].concat());
+        let tls = issued["tls"].as_str().unwrap();
+        Clerk::at_address(&addresses).with([
+            "--tls",
+            tls,
+            "--purpose",
+            purpose,
+            "--basis",
+            "law",
+            "--timeout",
+            "60",
+        ])
+    };
+    [
+        holder(&["agency", "G01"], "residence"),
+        holder(&["agency", "BANK01"], "know-your-customer").with(["--in-procedure", "2.002341"]),
+        holder(&["officer", COMMUNE, "17", "--role", "clerk"], "civil-status"),
+        holder(&["officer", COMMUNE, "1", "--role", "chief"], "civil-status"),
+    ]
+}
+
+fn create(registrar: &Clerk, given: &str, personal_id: &str, commune: &str) {
+    let person = json!({
+        "birth_name": { "family": "Lê", "given": given },
+        "personal_id": personal_id,
+        "birth_date": "1990-05-17",
+        "gender": "female",
+        "permanent_residence": { "unit_code": commune, "unit_edition": "v34" },
+    });
+    registrar.does(&["person", "create", &person.to_string()]);
+}
+
+/// Kills the leader, runs `step` while it is down, and restarts it.
+async fn without_leader<T>(cluster: &mut Cluster, step: impl FnOnce() -> T) -> T {
+    let leader = cluster.leader().await;
+    cluster.node(leader).kill().unwrap();
+    let result = step();
+    cluster.node(leader).start().unwrap();
+    cluster.node(leader).wait_serving(TIMEOUT).unwrap();
+    result
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reported_error_is_corrected_and_approved_across_failovers() {
+    let mut cluster = Cluster::start(3, 0).await;
+    let [registrar, bank, clerk, chief] = agencies(&cluster);
+    create(&registrar, "Lan", PERSON, "00070");
+    let verifies = |code| bank.ends(code, &["verify", PERSON, "--born", "18/05/1990"])["verdicts"][0].clone();
+    let state = |response: Value| response["request"]["state"].clone();
+    assert_eq!(verifies(1)["verdict"], "no_match");
+
+    let report =
+        bank.does(&["request", "report", PERSON, "--fields", "birth_date", "--evidence", "a passport"]);
+    let id = report["request"]["id"].as_str().unwrap();
+    assert_eq!(verifies(1)["under_review"], false);
+    let queue = without_leader(&mut cluster, || clerk.does(&["request", "list"])).await;
+    assert_eq!(queue["requests"][0]["id"], id);
+    clerk.does(&["request", "accept", id]);
+    assert_eq!(verifies(1)["under_review"], true);
+
+    let correction = ["event", "correct", PERSON, "--born", "18/05/1990"];
+    clerk.fails(1, &correction, "approval");
+    assert_eq!(state(clerk.does(&[&correction[..], &["--corrects", id]].concat())), "awaiting_approval");
+    clerk.fails(2, &["request", "approve", id], "role");
+    let approve = ["request", "approve", id, "--request-id", "approval-1"];
+    let approved = without_leader(&mut cluster, || chief.does(&approve)).await;
+    assert_eq!(approved["written"]["changed"], true);
+
+    let verdict = without_leader(&mut cluster, || verifies(0)).await;
+    assert_eq!((&verdict["verdict"], &verdict["under_review"]), (&json!("match"), &json!(false)));
+    assert_eq!(chief.does(&approve)["written"], approved["written"], "a retry gets the first response");
+    let outcome = bank.does(&["request", "show", id]);
+    assert!(!outcome.to_string().contains("1990") && !outcome.to_string().contains(COMMUNE), "{outcome}");
+    assert_eq!(state(outcome), "applied");
+    let history = registrar.does(&["person", "history", PERSON]);
+    let [newest, _] = &history["versions"].as_array().unwrap()[..] else { panic!("{history}") };
+    let by = &newest["written_by"];
+    assert_eq!((&by["officer_id"], &by["proposal"]["officer_id"]), (&json!("1"), &json!("17")), "{history}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commune_lists_and_counts_only_its_own_residents() {
+    let cluster = Cluster::start(1, 0).await;
+    let [registrar, bank, clerk, chief] = agencies(&cluster);
+    let people =
+        [("Lan", PERSON, "00070"), ("Mai", "001190000002", "00070"), ("Nga", "001190000003", "00004")];
+    for (given, personal_id, commune) in people {
+        create(&registrar, given, personal_id, commune);
+    }
+    let names = || {
+        let listed = clerk.does(&["residents", "phường Hoàn Kiếm, Hà Nội"]);
+        let name = |it: &Value| it["person"]["birth_name"]["given"].as_str().unwrap().to_owned();
+        listed["residents"].as_array().unwrap().iter().map(name).collect::<Vec<_>>()
+    };
+    assert_eq!(names(), ["Lan", "Mai"]);
+    clerk.fails(2, &["residents", "00004"], "commune");
+    bank.fails(2, &["residents", "00070"], "list_residents");
+    assert_eq!(clerk.ends(1, &["person", "show", "001190000003"])["reason"], "PERSON_NOT_FOUND");
+    let counted = clerk.shows(0, &["stats", "population", "--by", "commune", "--exact", "--csv"]);
+    assert!(counted.lines().any(|line| line.contains("00070") && line.ends_with(",2")), "{counted}");
+    assert!(!counted.contains("00004"), "{counted}");
+
+    let death = clerk.does(&["event", "death", PERSON, "--on", "01/06/2026", "--propose"]);
+    assert_eq!(names(), ["Lan", "Mai"]);
+    chief.does(&["request", "approve", death["request"]["id"].as_str().unwrap()]);
+    assert_eq!(names(), ["Mai"]);
+}
