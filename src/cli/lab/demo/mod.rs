@@ -2,10 +2,13 @@
 //! on loopback.
 //!
 //! This file starts the nodes, runs the steps in order, and prints the narration and the report. `steps.rs` has one function for
-//! each step. `uses.rs` has the step that demonstrates the use cases of a population registry.
+//! each step. `uses.rs` has the step that demonstrates the use cases of a population registry, and `commune.rs` the one for change
+//! requests.
 
+mod commune;
 mod steps;
 mod uses;
+
 use std::io::{self, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -73,6 +76,7 @@ async fn run_steps(args: &Args, folder: &Path, output: &Output) -> Result<ExitCo
     demo.audit_trail(&mut narrator).await?;
     demo.receipt(&mut narrator, args.receipt_check.as_deref()).await?;
     demo.uses(&mut narrator).await?;
+    demo.commune(&mut narrator).await?;
     let load = demo.load()?;
     demo.kill_leader(&mut narrator, &load).await?;
     demo.add_province(&mut narrator, &load).await?;

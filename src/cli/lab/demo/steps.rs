@@ -13,10 +13,11 @@ use dancu_proto::registry::claim::Value as ClaimValue;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AccessPolicy, AccessRecord, Agency, Attribute, Consistency, CreatePerson, Doubt, ErrorReason,
-    ExplainRequest, LegalBasis, PatchPerson, Person, PersonField, PersonKey, PersonName,
+    ExplainRequest, LegalBasis, Operation, PatchPerson, Person, PersonField, PersonKey, PersonName,
     QueryAccessesRequest, ReadOptions, RequestContext, Subject, VerifyPermission,
 };
 use dancu_runtime::config::Role;
+use dancu_runtime::tls::Principal;
 use dancu_ui::answer::meta_text;
 use dancu_ui::cluster::status_text;
 use dancu_ui::json::{normalise, word};
@@ -204,6 +205,7 @@ impl Demo {
             purposes: vec!["know-your-customer".to_owned()],
             legal_bases: vec![LegalBasis::Law.into()],
             verify: vec![verify(Attribute::FullName), verify(Attribute::BirthDate)],
+            operations: vec![Operation::Report.into()],
             require_living: true,
             ..AccessPolicy::default()
         };
@@ -233,12 +235,17 @@ impl Demo {
 
     /// Returns the bank's client for a provincial node.
     pub(super) fn as_bank(&self) -> Result<Client, Failure> {
-        let folder = self.issuer.agency(BANK).map_err(Failure::fault)?;
+        self.as_holder(&Principal::agency(BANK), "know-your-customer")
+    }
+
+    /// Returns a client for a provincial node that has the certificate of an agency or an officer.
+    pub(super) fn as_holder(&self, holder: &Principal, purpose: &str) -> Result<Client, Failure> {
+        let folder = self.issuer.client(holder).map_err(Failure::fault)?;
         let tls = Certificates::load(&folder).map_err(Failure::fault)?;
         let options = ClientOptions {
             certificates: Certificates { agency: Some(tls), ..Certificates::default() },
-            agency_id: BANK.to_owned(),
-            purpose: "know-your-customer".to_owned(),
+            agency_id: holder.agency_id().unwrap_or_default().to_owned(),
+            purpose: purpose.to_owned(),
             legal_basis: LegalBasis::Law,
             ..ClientOptions::default()
         };

@@ -64,7 +64,7 @@ impl Demo {
 }
 
 /// Parses a protobuf message from its JSON form.
-fn message<T: DeserializeOwned>(json: &Value) -> T {
+pub(super) fn message<T: DeserializeOwned>(json: &Value) -> T {
     read_value(json).expect("the messages below are well-formed")
 }
 

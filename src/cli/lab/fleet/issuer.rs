@@ -76,9 +76,14 @@ impl Issuer {
     /// # Errors
     /// If the certificate cannot be issued.
     pub fn agency(&self, id: &str) -> Result<PathBuf, IssuerError> {
+        self.client(&Principal::agency(id))
+    }
+
+    /// Like [`Issuer::agency`], for any client.
+    pub(crate) fn client(&self, holder: &Principal) -> Result<PathBuf, IssuerError> {
         let authorities = self.authorities.lock();
         let [_, clients] = &*authorities;
-        Ok(clients.ensure(&Principal::agency(id), &[], DAYS)?)
+        Ok(clients.ensure(holder, &[], DAYS)?)
     }
 
     /// Issues the certificates of a node with this client address, and returns the directories for `client_tls` and `peer_tls`.
