@@ -2,7 +2,8 @@
 //! kilobyte in memory, so decoding a request of a few megabytes could take gigabytes.
 //!
 //! The nested messages are therefore counted in the encoded bytes, before decoding. The protobuf descriptors show which fields
-//! are lists of messages. In a JSON request, each object counts as a message.
+//! are lists of messages. In a JSON request, each object counts as a message. The elements of other lists count toward the total
+//! too, because decoding a million empty strings takes half a second.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -35,8 +36,8 @@ const PEER_PACKAGE: &str = "dancu.peer.v1";
 /// Maximum depth of nested messages, as in prost.
 const MAX_DEPTH: u32 = 100;
 
-/// A type's message-typed fields, by field number: the index of the field's type, and whether the field is repeated.
-type Fields = HashMap<u32, (usize, bool)>;
+/// A type's fields, by number: the index of the field's type if that is a message, and whether the field is repeated.
+type Fields = HashMap<u32, (Option<usize>, bool)>;
 
 struct Types {
     by_name: HashMap<String, usize>,
@@ -54,9 +55,9 @@ static TYPES: LazyLock<Types> = LazyLock::new(|| {
     let by_name: HashMap<String, usize> =
         all.iter().enumerate().map(|(index, (name, _))| (name.clone(), index)).collect();
     let fields = all.iter().map(|(_, message)| {
-        let payload = message.field.iter().filter_map(|field| {
-            let of = by_name.get(field.type_name())?;
-            Some((field.number().unsigned_abs(), (*of, field.label() == Label::Repeated)))
+        let payload = message.field.iter().map(|field| {
+            let of = by_name.get(field.type_name()).copied();
+            (field.number().unsigned_abs(), (of, field.label() == Label::Repeated))
         });
         payload.collect()
     });
@@ -106,6 +107,10 @@ pub fn is_json_within_limits(text: &[u8]) -> bool {
                 left = fewer;
                 open.push(None);
             }
+            b',' if matches!(open.last(), Some(Some(0))) => {
+                let Some(fewer) = left.checked_sub(1) else { return false };
+                left = fewer;
+            }
             // The parser rejects nesting this deep.
             b'[' if open.len() > MAX_DEPTH as usize => return true,
             b'[' => open.push(Some(0)),
@@ -123,17 +128,13 @@ fn check_lists(of: usize, mut bytes: &[u8], left: &mut usize, depth: u32) -> boo
     let mut lengths = [0_u16; LIST_COUNTERS];
     while !bytes.is_empty() {
         let Some((number, payload)) = next(&mut bytes) else { return true };
-        let Some((of, is_list)) = payload.and_then(|_| fields.get(&number)) else { continue };
-        if *is_list {
-            let length = &mut lengths[number as usize % LIST_COUNTERS];
-            *length += 1;
-            let Some(fewer) = left.checked_sub(1) else { return false };
-            *left = fewer;
-            if *length > MAX_LIST_LEN {
-                return false;
-            }
-        }
-        if !check_lists(*of, payload.unwrap_or_default(), left, depth) {
+        let Some((of, is_list)) = fields.get(&number) else { continue };
+        let Some(fewer) = left.checked_sub(usize::from(*is_list)) else { return false };
+        *left = fewer;
+        let Some((of, payload)) = of.zip(payload) else { continue };
+        let length = &mut lengths[number as usize % LIST_COUNTERS];
+        *length += u16::from(*is_list);
+        if *length > MAX_LIST_LEN || !check_lists(of, payload, left, depth) {
             return false;
         }
     }
@@ -194,8 +195,15 @@ mod tests {
         );
         let lists = list(&format!(r#"{{"claims":{}}}"#, list("{}", 500)), 1_000);
         assert!(!is_json_within_limits(lists.as_bytes()), "lists within lists");
-        let texts = list(r#""{}""#, 100_000);
+        let texts = list(r#""{}""#, 50_000);
         assert!(is_json_within_limits(texts.as_bytes()) && is_json_within_limits(&[b'['; 5_000]));
+    }
+
+    #[test]
+    fn long_list_of_strings_is_rejected_before_it_is_decoded() {
+        let person = Person { other_names: vec![String::new(); 1_300_000], ..Person::default() };
+        assert!(!is_json_within_limits(format!("[{}0]", r#""","#.repeat(1_300_000)).as_bytes()));
+        assert!(!import(vec![person]));
     }
 
     /// A person with lists of a usual length.

@@ -75,6 +75,10 @@ impl Answer {
             let millis = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX);
             metadata.insert(PUSHBACK, millis.into());
         }
+        if matches!(self.reason, ErrorReason::Quota | ErrorReason::GuessBudget) {
+            // Negative means "do not retry". A library would otherwise wait for hours, and then report only a timeout.
+            metadata.insert(PUSHBACK, (-1_i32).into());
+        }
         Status::with_error_details_and_metadata(self.reason.status_code(), self.message, details, metadata)
     }
 }
@@ -121,6 +125,18 @@ impl From<Rejection> for Status {
 mod tests {
     use super::*;
     use crate::error::reject;
+
+    #[test]
+    fn exhausted_budget_tells_libraries_not_to_retry() {
+        for (reason, pushback) in
+            [(ErrorReason::Quota, "-1"), (ErrorReason::GuessBudget, "-1"), (ErrorReason::Overloaded, "2000")]
+        {
+            let status =
+                Answer::new(reason, api::NODE_OVERLOADED).retry_after(Duration::from_secs(2)).status();
+            assert_eq!(status.metadata().get(PUSHBACK).unwrap(), pushback);
+            assert!(status.get_details_retry_info().is_some());
+        }
+    }
 
     #[test]
     fn status_describes_the_detail_of_a_rejection_without_its_field() {

@@ -27,7 +27,7 @@ fn without_user(word: &str) -> String {
 /// Returns what a bundle may show of a textual field of a log line or a span.
 pub(super) fn field(name: &str, value: &str) -> String {
     let is_callers_id = name.ends_with("request_id") || name == "correlation_id" || name.starts_with("trace");
-    if is_generated_id(value) {
+    if is_generated_id(name, value) {
         value.to_owned()
     } else if is_callers_id || name.starts_with("officer") {
         // A caller may derive its IDs from anything, such as "birth-001190987654".
@@ -42,11 +42,17 @@ pub(super) fn field(name: &str, value: &str) -> String {
     }
 }
 
-/// True for a UUID, a trace ID and a `traceparent`, in which no name or personal ID is recognizable.
-fn is_generated_id(value: &str) -> bool {
-    let groups: Vec<usize> = value.split('-').take(6).map(str::len).collect();
-    matches!(groups[..], [32] | [8, 4, 4, 4, 12] | [2, 32, 16, 2])
-        && value.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-')
+/// True for an ID that is random by its specification: a version 4 UUID, a `traceparent`, or a trace ID in a field for one. Any other
+/// ID of that length may be a hash of a personal ID, which is easy to reverse.
+fn is_generated_id(name: &str, value: &str) -> bool {
+    let digits: Vec<u8> = value.bytes().filter(|byte| *byte != b'-').take(56).collect();
+    let is_random_uuid = || digits[12] == b'4' && b"89abAB".contains(&digits[16]);
+    digits.iter().all(u8::is_ascii_hexdigit)
+        && match value.split('-').take(6).map(str::len).collect::<Vec<_>>()[..] {
+            [2, 32, 16, 2] => true,
+            [32] | [8, 4, 4, 4, 12] => name.starts_with("trace") || is_random_uuid(),
+            _ => false,
+        }
 }
 
 /// Keeps the name of a node or an agency, and removes the name of a person.
@@ -108,6 +114,11 @@ mod tests {
             for id in ["001190987654", "birth-thuy", "nguyenthithuy0011909876540000000", "123456789"] {
                 assert_eq!(field(name, id), REDACTED, "{name}");
             }
+        }
+        let (padded, version_5) =
+            ("00000000000000000000001190987654", "886313e1-3b8a-5372-9b90-0c9aee199e5d");
+        for derived in [padded, version_5, "9e107d9d372bb6826bd81d3542a419d6"] {
+            assert_eq!(field("request_id", derived), REDACTED);
         }
     }
 
