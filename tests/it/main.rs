@@ -40,6 +40,7 @@ mod cluster_recover;
 mod cluster_restart;
 mod cluster_roles;
 mod cluster_sealed;
+mod cluster_sick_node;
 mod cluster_slow_line;
 mod cluster_slow_reads;
 mod cluster_snapshot;

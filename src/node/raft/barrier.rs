@@ -51,6 +51,7 @@ pub struct Barrier {
     rounds: AbortHandle,
     state: StateStore,
     confirmed: Arc<Mutex<ConfirmedRounds>>,
+    started: Moment,
 }
 
 impl Barrier {
@@ -59,7 +60,7 @@ impl Barrier {
         let (arrivals, waiting) = mpsc::channel(MAX_QUEUED_READS);
         let (state, confirmed) = (context.state.clone(), Arc::new(Mutex::default()));
         let rounds = tokio::spawn(run(context, waiting, confirmed.clone())).abort_handle();
-        Self { arrivals, rounds, state, confirmed }
+        Self { arrivals, rounds, state, confirmed, started: Moment::now() }
     }
 
     /// Stops the task. Once this returns, no round sends any more requests to Raft, and waiting reads have failed. Call it before
@@ -86,6 +87,11 @@ impl Barrier {
             }
         };
         tokio::time::timeout_at(deadline, pass).await.unwrap_or(false)
+    }
+
+    /// For how long no round has confirmed the local state.
+    pub fn unconfirmed_for(&self) -> Duration {
+        self.age().unwrap_or_else(|| self.started.elapsed())
     }
 
     /// An upper bound on the age of the local state; `None` before the first round.

@@ -346,7 +346,9 @@ impl Node {
     /// # Errors
     /// See [`Replica::write`].
     pub async fn write(&self, command: Command, deadline: Instant) -> Result<Reply, Error> {
-        self.replica()?.write(command, deadline).await
+        let replica = self.replica()?;
+        self.check_in_contact(replica)?;
+        replica.write(command, deadline).await
     }
 
     /// All agencies, procedures and policies, as applied here.
@@ -372,6 +374,7 @@ impl Node {
         replica.check_not_draining()?;
         if matches!(mode, ReadMode::Linearizable) {
             replica.is_responsive()?;
+            self.check_in_contact(replica)?;
         }
         replica.read(mode, deadline).await
     }

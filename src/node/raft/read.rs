@@ -199,7 +199,7 @@ impl Replica {
 }
 
 /// The error for a read that needs a quorum and did not reach one.
-fn unconfirmed() -> Error {
+pub(super) fn unconfirmed() -> Error {
     let hint = "no leader confirmed this node's state in time; use BOUNDED_STALE for an older answer that states its age";
     Error::NoQuorum(hint.to_owned())
 }

@@ -10,7 +10,8 @@
 //! **Grace period.** An election interrupts linearizable requests on all nodes at once. If they all became unready for that
 //! moment, a load balancer would have no node left. A node that cannot reach a quorum for linearizable reads therefore stays
 //! ready for a grace period, which is three times `raft.election_timeout_max_ms` but at least ten seconds. After that it is
-//! unready until a ReadIndex round succeeds. Every other problem makes a node unready immediately.
+//! unready until a ReadIndex round succeeds. Every other problem makes a node unready immediately. During the grace period, calls
+//! that need a quorum wait for one. After it, they are rejected at once, so that the client has time to try another node.
 
 use std::time::Duration;
 
@@ -20,6 +21,8 @@ use dancu_runtime::machine::now_ms;
 
 use crate::raft::error::Error;
 use crate::raft::node::Node;
+use crate::raft::read;
+use crate::raft::replica::Replica;
 
 /// The minimum grace period.
 const MIN_GRACE: Duration = Duration::from_secs(10);
@@ -58,6 +61,14 @@ impl Node {
                 grace.as_secs()
             )),
         }
+    }
+
+    /// Checks that a call which needs a quorum is worth waiting for. Background rounds end the rejections.
+    pub(super) fn check_in_contact(&self, replica: &Replica) -> Result<(), Error> {
+        if replica.barrier.unconfirmed_for() <= grace(&self.config.raft) {
+            return Ok(());
+        }
+        replica.in_service().and(Err(read::unconfirmed()))
     }
 
     /// Checks that writes sent to this node can succeed.

@@ -489,7 +489,7 @@ pub async fn upgrade_after(replica: &Weak<Replica>, pause: Duration) -> Option<A
 async fn supervise(replica: Weak<Replica>, fault: Fault) {
     let mut tick = tokio::time::interval(REFRESH_INTERVAL);
     tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let (mut known, mut presence) = (None, Presence::default());
+    let (mut known, mut presence, mut declared) = (None, Presence::default(), Weak::new());
     loop {
         tokio::select! {
             _ = tick.tick() => {}
@@ -512,6 +512,10 @@ async fn supervise(replica: Weak<Replica>, fault: Fault) {
             continue;
         }
         status::publish(&replica);
+        let policies = replica.state.view().policies().clone();
+        if !std::mem::replace(&mut declared, Arc::downgrade(&policies)).ptr_eq(&declared) {
+            status::declare_agencies(&replica.metrics, &policies);
+        }
         // Called for its side effect: it logs a divergence that stays unresolved.
         let _open = replica.agreement.unresolved_divergence(&replica.raft);
         let leads = leader::current(&replica.raft);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use dancu_domain::level::HIGHEST;
+use dancu_domain::policy::Policies;
 use dancu_proto::cluster::{
     BackgroundProgress, CallCounters, EncryptionState, Member, NodeRole, NodeState, NodeStatus, Retention,
     RoundTrip, SnapshotProgress,
@@ -230,6 +231,21 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         backup: replica.archiving.as_ref().map(|archiving| archiving.status(&replica.metrics)),
         encryption: Some(encryption::status(replica)),
         ..NodeStatus::default()
+    }
+}
+
+/// Exports the counters of all agencies before their first call, because Prometheus sees no increase in the first sample of a series.
+/// Their number is bounded, so the agencies with the widest scope come first.
+pub fn declare_agencies(metrics: &Metrics, policies: &Policies) {
+    let mut agencies: Vec<_> = policies.agencies().collect();
+    agencies.sort_by_key(|agency| (!agency.communes.is_empty(), !agency.provinces.is_empty()));
+    let counters = [
+        &metrics.agency_people_read_total,
+        &metrics.agency_writes_total,
+        &metrics.agency_officer_limit_rejections_total,
+    ];
+    for agency in agencies {
+        counters.iter().for_each(|counter| counter.add(&agency.agency_id, 0));
     }
 }
 

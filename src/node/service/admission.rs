@@ -94,6 +94,11 @@ impl Admission {
         }
     }
 
+    /// Whether any admitted request is in flight.
+    pub fn is_serving(&self) -> bool {
+        self.in_flight.available_permits() < self.max_in_flight
+    }
+
     /// Admits a unary call whose headers arrived at the given time. Afterwards `body` has the whole message.
     ///
     /// # Errors

@@ -90,13 +90,13 @@ use dancu_runtime::machine::Connection;
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::{Shown, Tls, TrustDomain};
 use dispatch::ConnectionContext;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, FutureExt as _};
 use futures::{Stream, StreamExt};
 use hyper::HeaderMap;
 use hyper::header::HeaderValue;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 use tonic::transport::server::{Connected as _, TcpIncoming};
@@ -104,8 +104,10 @@ use tonic::transport::server::{Connected as _, TcpIncoming};
 use crate::raft::Node;
 use dancu_store::receipt::KeySet;
 
-/// How long open connections may take to finish after shutdown begins.
+/// During a shutdown, how long connections may stay open once no request is in flight.
 const DRAIN: Duration = Duration::from_secs(5);
+/// The interval between checks for such requests.
+const DRAIN_POLL: Duration = Duration::from_millis(100);
 
 /// State shared by all methods.
 pub(crate) struct Shared {
@@ -204,8 +206,17 @@ pub(crate) async fn serve_on<I: Connection>(
         () = &mut server => return Ok(()),
         () = shutdown => stopping.cancel(),
     }
-    if timeout(DRAIN, server).await.is_err() {
-        tracing::info!("some client connections did not close within {} s: aborting them", DRAIN.as_secs());
+    let idle = async {
+        while shared.admission.is_serving() {
+            sleep(DRAIN_POLL).await;
+        }
+    };
+    let longest = Duration::from_millis(limits.max_deadline_ms);
+    tokio::select! {
+        () = server => {}
+        () = timeout(longest, idle).then(|_| sleep(DRAIN)) => {
+            tracing::info!("some client connections did not close within {} s: aborting them", DRAIN.as_secs());
+        }
     }
     Ok(())
 }

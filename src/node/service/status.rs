@@ -17,7 +17,8 @@
 //! data.
 //!
 //! Transient errors carry a retry delay, both in `RetryInfo` and in `grpc-retry-pushback-ms`, which gRPC libraries obey (gRFC
-//! A6).
+//! A6). For an exhausted budget, the latter is negative, which tells them not to retry.
+//!
 //! Errors from gRPC itself carry no `ErrorInfo`. They occur for an unknown method, a compression other than gzip, or a health
 //! check of an unknown service.
 

@@ -38,6 +38,16 @@ pub type Gauge = gauge::Gauge<u64, AtomicU64>;
 /// A gauge of seconds, with fractions.
 pub type SecondsGauge = gauge::Gauge<f64, AtomicU64>;
 
+/// A gauge with an initial value.
+fn starting_at<N>(value: N) -> gauge::Gauge<N, AtomicU64>
+where
+    AtomicU64: gauge::Atomic<N>,
+{
+    let gauge = gauge::Gauge::default();
+    gauge.set(value);
+    gauge
+}
+
 /// The content type of [`Metrics::encode`].
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
@@ -258,9 +268,9 @@ metrics! {
     /// Linearizable reads that shared one ReadIndex round.
     reads_per_round ("reads_per_round"): Histogram = sizes();
     /// Upper bound on the staleness of this node's data, in seconds, based on its last ReadIndex round; +Inf before the first.
-    staleness_bound_seconds ("staleness_bound_seconds"): SecondsGauge = SecondsGauge::default();
+    staleness_bound_seconds ("staleness_bound_seconds"): SecondsGauge = starting_at(f64::INFINITY);
     /// Deprecated: staleness_bound_seconds in milliseconds, 4294967295 before the first round.
-    staleness_bound_ms ("staleness_bound_ms"): Gauge = Gauge::default();
+    staleness_bound_ms ("staleness_bound_ms"): Gauge = starting_at(u32::MAX.into());
 
     /// Expiry of this node's certificate at a listener, in seconds since 1970. Absent without TLS.
     certificate_expires_seconds ("certificate_expires_seconds"): Family<ListenerLabels, Gauge> = Family::default();

@@ -11,10 +11,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dancu_proto::cluster::cluster_admin_server::ClusterAdminServer;
+use futures::stream::{self, BoxStream, StreamExt as _};
+use tokio_util::sync::CancellationToken;
 use tonic::server::NamedService;
+use tonic::{Request, Response, Status};
 use tonic_health::ServingStatus;
+use tonic_health::pb::health_check_response::ServingStatus as Reported;
 use tonic_health::pb::health_server::{Health, HealthServer};
-use tonic_health::server::{HealthReporter, health_reporter};
+use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
+use tonic_health::server::{HealthReporter, HealthService};
 
 use super::{Shared, dispatch};
 
@@ -32,9 +37,42 @@ const WRITES: &str = "writes";
 
 /// The health service, kept up to date until the server stops.
 pub(super) fn start(shared: &Arc<Shared>) -> HealthServer<impl Health> {
-    let (reporter, server) = health_reporter();
+    let reporter = HealthReporter::new();
+    let known = HealthService::from_health_reporter(reporter.clone());
     tokio::spawn(follow(shared.clone(), reporter));
-    server
+    HealthServer::new(Service { known, stopping: shared.stopping.clone() })
+}
+
+/// Adds to tonic's service what `health.proto` requires of `Watch`, and ends its streams so that they do not delay a shutdown.
+struct Service {
+    known: HealthService,
+    stopping: CancellationToken,
+}
+
+#[tonic::async_trait]
+impl Health for Service {
+    type WatchStream = BoxStream<'static, Result<HealthCheckResponse, Status>>;
+
+    async fn check(
+        &self,
+        request: Request<HealthCheckRequest>,
+    ) -> Result<Response<HealthCheckResponse>, Status> {
+        self.known.check(request).await
+    }
+
+    async fn watch(
+        &self,
+        request: Request<HealthCheckRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
+        let only = |status: Reported| stream::iter([Ok(HealthCheckResponse { status: status.into() })]);
+        let stopping = self.stopping.clone().cancelled_owned();
+        Ok(Response::new(match self.known.watch(request).await {
+            Ok(changes) => {
+                changes.into_inner().take_until(stopping).chain(only(Reported::NotServing)).boxed()
+            }
+            Err(_) => only(Reported::ServiceUnknown).chain(stream::pending().take_until(stopping)).boxed(),
+        }))
+    }
 }
 
 async fn follow(shared: Arc<Shared>, reporter: HealthReporter) {

@@ -33,3 +33,25 @@ async fn call_during_goaway_is_answered_and_recorded() {
     tokio::time::timeout(TIMEOUT, serving).await.expect("the server ends").unwrap().unwrap();
     node.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn health_watches_report_unknown_services_and_end_at_shutdown() {
+    let Server { node, channel, stop, serving, cluster: _cluster, .. } =
+        Server::ready(LimitsConfig::default()).await;
+    let mut watches = Vec::new();
+    for (service, status) in [("", ServingStatus::Serving), ("none", ServingStatus::ServiceUnknown)] {
+        let request = HealthCheckRequest { service: service.into() };
+        let mut watch = HealthClient::new(channel.clone()).watch(request).await.unwrap().into_inner();
+        assert_eq!(watch.message().await.unwrap().unwrap().status(), status);
+        watches.push(watch);
+    }
+    stop.send(()).unwrap();
+    for mut watch in watches {
+        // An aborted connection would end the stream with an error.
+        while let Some(last) = watch.message().await.unwrap() {
+            assert_eq!(last.status(), ServingStatus::NotServing);
+        }
+    }
+    serving.await.unwrap().unwrap();
+    node.shutdown().await;
+}

@@ -1,0 +1,45 @@
+//! Tests what clients and monitoring see of a node that is empty or partitioned.
+
+use std::time::Duration;
+
+use dancu::proto::registry::ReadPersonRequest;
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, eventually};
+use tonic::Code;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_sick_node_without_a_cluster_is_infinitely_stale() {
+    let mut cluster = Cluster::waiting(1, |_| {});
+    cluster.node(0).wait_serving(TIMEOUT).unwrap();
+    assert_eq!(cluster.metric(0, "staleness_bound_seconds"), f64::INFINITY);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_sick_node_exports_an_agency_before_its_first_read() {
+    let cluster = Cluster::start(1, 0).await;
+    let series = format!("dancu_agency_people_read_total{{agency=\"{AGENCY}\"}} 0");
+    let metrics =
+        || dancu_harness::http_get(cluster.fleet.nodes[0].config().http_listen.unwrap(), "/metrics");
+    eventually("the series", TIMEOUT, async || metrics().contains(&series).then_some(())).await;
+}
+
+/// Reads a person who does not exist, without retries. Returns the status code.
+async fn read(address: String, deadline: Duration) -> Code {
+    let request = ReadPersonRequest { key: Some(api::by_uid(1)), ..ReadPersonRequest::default() };
+    api::refusal(api::registry(&address).read_person(api::within(deadline, request)).await).0
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_sick_node_rejects_calls_at_once_while_it_is_not_ready() {
+    let mut cluster = Cluster::start(1, 1).await;
+    let province = cluster.fleet.nodes[1].client_address();
+    cluster.node(0).kill().unwrap();
+    let is_unready = async || (cluster.metric(1, "staleness_bound_seconds") > 10.0).then_some(());
+    eventually("the end of the grace period", TIMEOUT, is_unready).await;
+    let rejected =
+        tokio::time::timeout(Duration::from_secs(30), read(province.clone(), Duration::from_secs(60)));
+    assert_eq!(rejected.await, Ok(Code::Unavailable), "the call must not be held until its deadline");
+
+    cluster.node(0).start().unwrap();
+    cluster.ready(1).await;
+    assert_eq!(read(province, TIMEOUT).await, Code::NotFound);
+}
