@@ -11,12 +11,12 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     Consistency, CredentialKey, Doubt, ErrorReason, LegalBasis, PersonKey, ReadOptions, UnitEdition,
 };
-
+use dancu_runtime::tls::Tls;
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::json::word;
 use super::language::{self, Message, is_vietnamese, localize, tr};
-use super::{Failure, time, words};
+use super::{Failure, sandbox, time, words};
 use crate::m;
 use crate::options::{CONNECTION, SHARED};
 
@@ -124,6 +124,14 @@ pub struct TlsArgs {
         help = tr(m::HELP_AUDITOR_TLS)
     )]
     auditor_tls: Option<PathBuf>,
+    #[arg(
+        long,
+        env = "DANCU_SERVER_NAME",
+        value_name = "NAME",
+        help_heading = tr(CONNECTION),
+        help = tr(m::HELP_SERVER_NAME)
+    )]
+    server_name: Option<String>,
 }
 
 impl TlsArgs {
@@ -133,14 +141,25 @@ impl TlsArgs {
     /// If a certificate or key file is unusable.
     pub fn certificates(&self) -> Result<Certificates, Failure> {
         let load = |folder: &Option<PathBuf>| {
-            let loaded = folder.as_deref().map(Certificates::load).transpose();
-            loaded.map_err(|error| Failure::Input(localize(error.message())))
+            let loaded = folder.as_deref().map(|folder| Tls::load(folder, None)).transpose();
+            let loaded = loaded.map_err(|error| Failure::Input(localize(error.message())))?;
+            Ok::<_, Failure>(loaded.map(|tls| tls.expecting_server(self.server_name.clone()).into()))
         };
         Ok(Certificates {
             agency: load(&self.tls)?,
             operator: load(&self.operator_tls)?,
             auditor: load(&self.auditor_tls)?,
         })
+    }
+
+    /// These options, or the certificates of the sandbox at `endpoints` if no certificate is specified.
+    fn or_of_sandbox(&self, endpoints: &[String]) -> Self {
+        let is_unset = self.tls.is_none() && self.operator_tls.is_none() && self.auditor_tls.is_none();
+        let Some(folders) = is_unset.then(|| sandbox::certificates(endpoints)).flatten() else {
+            return self.clone();
+        };
+        let [tls, operator_tls, auditor_tls] = folders.map(Some);
+        Self { tls, operator_tls, auditor_tls, ..self.clone() }
     }
 }
 
@@ -195,7 +214,7 @@ impl Connect {
     /// # Errors
     /// When a certificate cannot be used.
     pub fn options(&self) -> Result<ClientOptions, Failure> {
-        let certificates = self.shown.certificates()?;
+        let certificates = self.shown.or_of_sandbox(&self.endpoints).certificates()?;
         let agency = self.agency.as_deref().or(certificates.agency_id()).unwrap_or(DEFAULT_AGENCY);
         Ok(ClientOptions {
             deadline: self.timeout(),

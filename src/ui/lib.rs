@@ -22,6 +22,7 @@ pub mod policy;
 pub mod protection;
 pub mod readiness;
 pub mod requests;
+pub mod sandbox;
 pub mod signal;
 pub mod standing;
 pub mod time;

@@ -29,10 +29,15 @@ impl Dev {
 
     /// Like `start`, with a given base port.
     pub fn start_at(data: &Path, port: u16) -> Self {
+        Self::start_with(data, port, &[])
+    }
+
+    /// Like `start_at`, with further options.
+    pub fn start_with(data: &Path, port: u16, options: &[&str]) -> Self {
         let port = port.to_string();
         let mut command = dancu(["--json", "dev", "--base-port", &port, "--data"]);
         let started = Instant::now();
-        let child = command.arg(data).stdout(Stdio::piped()).spawn().unwrap();
+        let child = command.arg(data).args(options).stdout(Stdio::piped()).spawn().unwrap();
         let mut dev = Self { child, output: None, ready: Value::Null, started };
         let mut output = BufReader::new(dev.child.stdout.take().unwrap());
         let mut text = String::new();

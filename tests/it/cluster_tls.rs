@@ -263,3 +263,25 @@ async fn cluster_tls_clients_are_who_their_certificates_say() {
     assert!(code == 2 && error.contains("this method is for operators"), "{code}: {error}");
     cluster.assert_no_errors();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_tls_command_works_through_a_tunnel_with_a_server_name() {
+    let cluster = Cluster::start(1, 0).await;
+    // The node's certificate is not valid for this address.
+    let tunnel = tokio::net::TcpListener::bind("127.0.0.2:0").await.unwrap();
+    let (entry, node) = (tunnel.local_addr().unwrap().to_string(), cluster.fleet.nodes[0].client_address());
+    tokio::spawn(async move {
+        loop {
+            let (mut near, mut far) =
+                (tunnel.accept().await.unwrap().0, TcpStream::connect(&node).await.unwrap());
+            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut near, &mut far).await });
+        }
+    });
+    let show = |options: &[&str]| run([&["policy", "show", "-e", &entry], options].concat());
+    let (code, _, err) = show(&["--server-name", "nodes.dancu"]);
+    assert_eq!(code, 0, "{err}");
+    for options in [&[][..], &["--server-name", "other.example"]] {
+        let (code, _, err) = show(options);
+        assert!(code != 0 && err.contains("--server-name"), "{options:?}: {err}");
+    }
+}

@@ -78,15 +78,23 @@ fn first_failure(mut shell: Command, commands: &[String]) -> Option<String> {
 }
 
 /// Runs a page's commands against a new cluster, in a directory that also has the sample files.
-fn run_page(commands: &[String]) -> Option<String> {
+fn run_page(commands: &[String], is_sandbox: bool) -> Option<String> {
     let directory = tempfile::tempdir().unwrap();
     let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster");
     std::os::unix::fs::symlink(samples, directory.path().join("cluster")).unwrap();
     let port = base_port();
-    let dev = Dev::start_at(&directory.path().join("dancu-dev"), port);
+    let dev = Dev::start_with(
+        &directory.path().join("dancu-dev"),
+        port,
+        if is_sandbox { &["--sample"] } else { &[] },
+    );
     let mut shell = shell(directory.path());
     shell.env("DANCU_ENDPOINTS", dev.address(0));
-    shell.envs(VARIABLES.into_iter().zip(["tls", "operator_tls", "auditor_tls"].map(|key| dev.folder(key))));
+    if !is_sandbox {
+        shell.envs(
+            VARIABLES.into_iter().zip(["tls", "operator_tls", "auditor_tls"].map(|key| dev.folder(key))),
+        );
+    }
     let commands: Vec<String> = commands.iter().map(|command| with_ports(command, port)).collect();
     first_failure(shell, &commands)
 }
@@ -103,7 +111,10 @@ fn manual_examples_work_as_printed() {
             continue;
         }
         let started = Instant::now();
-        failures.extend(run_page(&commands).map(|failure| format!("{}: {failure}", page.path)));
+        failures.extend(
+            run_page(&commands, page.text.contains("\ndancu dev --sample\n"))
+                .map(|failure| format!("{}: {failure}", page.path)),
+        );
         println!("{}: ran {} commands in {:.1?}", page.path, commands.len(), started.elapsed());
         total += commands.len();
     }

@@ -11,16 +11,16 @@ use std::time::{Duration, Instant};
 
 use dancu_runtime::config::{LogConfig, NodeConfig, Role};
 use dancu_runtime::telemetry;
-use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
 use dancu_ui::language::tr;
 use dancu_ui::output::{Output, shell_word, table};
 use dancu_ui::signal::stop_signal;
+use dancu_ui::{Failure, sandbox};
 use futures::future::{join_all, select_all, try_join_all};
 use serde_json::json;
 
-use super::bootstrap;
 use super::fleet::{Issuer, master_key};
+use super::{bootstrap, sample};
 use crate::m;
 use crate::serving::Serving;
 
@@ -54,8 +54,11 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(clap::Args)]
 pub struct Args {
     /// Data directory; created if it is missing
-    #[arg(long, default_value = "dancu-dev")]
+    #[arg(long, default_value = sandbox::DIRECTORY)]
     data: PathBuf,
+    /// Start a sandbox: add the sample policies, certificates for their agencies, fixed test people and a population
+    #[arg(long)]
+    sample: bool,
     /// Client port of the first node; the others follow, with peer ports 100 higher and HTTP ports 200 higher [default:
     /// 7001, or the port of the cluster in the directory]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1024..=65_000))]
@@ -80,7 +83,10 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let data = std::path::absolute(&args.data).map_err(|e| file_failure("use", &args.data, &e))?;
     let issuer = Issuer::of(&data.join(CERTIFICATES), AGENCY).map_err(Failure::fault)?;
     let configs = (0..).zip(NODES).map(|(i, node)| config(&data, &issuer, base_port + i, node));
-    let dev = Dev { configs: configs.collect::<Result<_, _>>()?, issuer, data: &data };
+    let configs = configs.collect::<Result<_, _>>()?;
+    let sample =
+        (args.sample || sandbox::is_at(&data)).then(|| sample::Agencies::issue(&issuer)).transpose()?;
+    let dev = Dev { configs, issuer, data: &data, sample };
     check_ports_are_free(&dev.configs)?;
     let mut nodes = try_join_all(dev.configs.iter().cloned().map(Serving::start)).await?;
     let outcome = tokio::select! {
@@ -98,12 +104,19 @@ struct Dev<'a> {
     configs: Vec<NodeConfig>,
     issuer: Issuer,
     data: &'a Path,
+    /// The agencies of a sandbox.
+    sample: Option<sample::Agencies>,
 }
 
 impl Dev<'_> {
     /// Forms the cluster unless it exists, prints how to connect, and returns only if a node fails.
     async fn serve(&self, nodes: &mut [Serving], (begun, output): (Instant, &Output)) -> Result<(), Failure> {
         self.form().await?;
+        if self.sample.is_some() {
+            let addresses: Vec<_> =
+                self.configs.iter().map(|config| config.client_listen.to_string()).collect();
+            sample::fill(&addresses, &self.issuer, self.data).await?;
+        }
         let seconds = begun.elapsed().as_secs_f64();
         let endpoints = || self.configs.iter().map(endpoints_json).collect::<Vec<_>>();
         output.result(
@@ -114,6 +127,7 @@ impl Dev<'_> {
                     "tls": self.issuer.agency_folder,
                     "operator_tls": self.issuer.operator_folder,
                     "auditor_tls": self.issuer.auditor_folder,
+                    "sample": self.sample,
                 })
             },
             || self.welcome(seconds),
@@ -156,24 +170,53 @@ impl Dev<'_> {
             &["node", tr(m::COLUMN_NODE_ROLE), "gRPC", "metrics"],
             self.configs.iter().map(row).collect(),
         );
-        let first = self.configs[0].client_listen;
+        let next = if self.sample.is_some() { self.sandbox_commands() } else { self.first_commands() };
         let data = self.data.display();
+        format!(
+            "dancu is ready after {seconds:.1} s; data in {data}\n{shown}\n{next}\n\nCtrl-C stops it; the data stays."
+        )
+    }
+
+    /// The lines that make a shell use the cluster's certificates.
+    fn exports(&self) -> String {
         let Issuer { agency_folder, operator_folder, auditor_folder, .. } = &self.issuer;
         let [agency, operator, auditor] = [agency_folder, operator_folder, auditor_folder]
             .map(|path| shell_word(&path.display().to_string()));
-        let endpoint = if first.port() == BASE_PORT { String::new() } else { format!(" -e {first}") };
         format!(
-            "dancu is ready after {seconds:.1} s; data in {data}\n{shown}\n\
-             Every node accepts reads and writes. To use the client certificates, run this in another terminal:\n\n  \
-             export DANCU_TLS={agency}\n  \
-             export DANCU_OPERATOR_TLS={operator}\n  \
-             export DANCU_AUDITOR_TLS={auditor}\n  \
+            "  export DANCU_TLS={agency}\n  export DANCU_OPERATOR_TLS={operator}\n  export DANCU_AUDITOR_TLS={auditor}\n"
+        )
+    }
+
+    /// The option that selects the cluster, unless it has the default port.
+    fn endpoint(&self) -> String {
+        let first = self.configs[0].client_listen;
+        if first.port() == BASE_PORT { String::new() } else { format!(" -e {first}") }
+    }
+
+    fn first_commands(&self) -> String {
+        let (exports, endpoint) = (self.exports(), self.endpoint());
+        format!(
+            "Every node accepts reads and writes. To use the client certificates, run this in another terminal:\n\n{exports}  \
              dancu cluster status{endpoint}\n  \
              dancu generate --count 1000 --seed 1 --output people.ndjson\n  \
              dancu import{endpoint} people.ndjson\n  \
              dancu person get{endpoint} --uid 1\n  \
-             dancu audit history{endpoint} --uid 1\n\n\
-             Ctrl-C stops it; the data stays."
+             dancu audit history{endpoint} --uid 1"
+        )
+    }
+
+    fn sandbox_commands(&self) -> String {
+        // Commands find the certificates of a sandbox only in the default directory.
+        let parent = self.data.parent().filter(|_| self.data.ends_with(sandbox::DIRECTORY));
+        let setup = parent.map_or_else(
+            || self.exports(),
+            |parent| format!("  cd {}\n", shell_word(&parent.display().to_string())),
+        );
+        let endpoint = self.endpoint();
+        format!(
+            "The test people and the agencies' certificates are listed in docs/sandbox.md. In another terminal, run:\n\n{setup}  \
+             dancu verify{endpoint} 001190900001 --name \"Nguyễn Thị Thúy\" --born 1990-05-17\n  \
+             dancu console{endpoint}"
         )
     }
 }
@@ -261,7 +304,8 @@ mod tests {
         let issuer = Issuer::of(&data.join(CERTIFICATES), AGENCY).unwrap();
         let configs =
             (0..).zip(NODES).map(|(i, node)| config(&data, &issuer, BASE_PORT + i, node).unwrap()).collect();
-        let printed = Dev { configs, issuer, data: &data }.welcome(2.1);
+        let sample = Some(sample::Agencies::issue(&issuer).unwrap());
+        let printed = Dev { configs, issuer, data: &data, sample }.welcome(4.2);
         let printed = printed.replace(&folder.path().display().to_string(), "/opt/dancu");
         let root = std::env::var("CARGO_MANIFEST_DIR").unwrap() + "/../..";
         let readme = std::fs::read_to_string(Path::new(&root).join("README.md")).unwrap();

@@ -1,7 +1,7 @@
 //! Local test clusters and synthetic data. Nodes do not use this code, but every build includes it, because developers run
 //! `dancu dev` from the released package.
 //!
-//! * `dev` runs a whole cluster in this process.
+//! * `dev` runs a whole cluster in this process, and `sample` makes it a sandbox.
 //! * `demo` demonstrates features and fault tolerance.
 //! * `bench` measures throughput, latency and resource usage.
 //! * `generate` writes a synthetic population as NDJSON.
@@ -14,6 +14,7 @@ pub(super) mod demo;
 pub(super) mod dev;
 pub mod fleet;
 pub(super) mod generate;
+mod sample;
 
 use std::path::{Path, PathBuf};
 

@@ -23,11 +23,13 @@ impl Tls {
         self.connect(endpoint, TrustDomain::Peers, move |_| name.clone())
     }
 
-    /// Creates a channel to a server whose certificate must be valid for the endpoint's host. Changed files are reloaded
-    /// before each connection. If a failure is permanent, the error's source chain includes a [`Refusal`].
+    /// Creates a channel to a server whose certificate must be valid for the endpoint's host, or for the name of
+    /// [`Tls::expecting_server`]. Changed files are reloaded before each connection. If a failure is permanent, the error's source chain
+    /// includes a [`Refusal`].
     pub fn connect_to_host(self: &Arc<Self>, endpoint: &Endpoint) -> Channel {
         let host = |uri: &Uri| uri.host().unwrap_or_default().trim_matches(['[', ']']).to_owned();
-        self.connect(endpoint, TrustDomain::Clients, host)
+        let name = self.server_name.clone();
+        self.connect(endpoint, TrustDomain::Clients, move |uri| name.clone().unwrap_or_else(|| host(uri)))
     }
 
     /// Opens a new connection to a peer, and returns why either end rejects it. Open connections cannot tell, because the

@@ -112,6 +112,8 @@ pub struct Tls {
     /// The listener of a node that presents the certificate; `None` for a client.
     listener: Option<TrustDomain>,
     admits_tls_1_2: bool,
+    /// The name for which a client verifies servers; `None` for the host of each endpoint.
+    server_name: Option<String>,
     current: RwLock<Arc<Loaded>>,
     /// Locked during a reload, so that an earlier reading cannot replace a later one.
     seen: Mutex<Seen>,
@@ -198,6 +200,7 @@ impl Tls {
             holder: loaded.holder.clone(),
             listener: purpose.listener,
             admits_tls_1_2: false,
+            server_name: None,
             current: RwLock::new(Arc::new(loaded)),
             seen: Mutex::new(Seen { in_use: content, rejected: None }),
             rejection: Mutex::default(),
@@ -210,6 +213,13 @@ impl Tls {
     #[must_use]
     pub fn admitting_tls_1_2(self, admits_tls_1_2: bool) -> Self {
         Self { admits_tls_1_2, ..self }
+    }
+
+    /// Sets the name for which a client verifies the certificates of servers, such as `nodes.dancu` through a tunnel. With `None`, it
+    /// is the host of each endpoint.
+    #[must_use]
+    pub fn expecting_server(self, server_name: Option<String>) -> Self {
+        Self { server_name, ..self }
     }
 
     /// The principal in the certificate.

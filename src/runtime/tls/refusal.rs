@@ -46,7 +46,9 @@ pub enum Refusal {
     )]
     OtherAuthority,
     /// The listener's certificate is for other hosts.
-    #[error("its certificate is for {0}: use one of these names, or issue one that includes this name")]
+    #[error(
+        "its certificate is for {0}: use one of these names, with --server-name if you connect through a tunnel, or issue one that includes this name"
+    )]
     OtherHost(String),
     /// The listener's certificate has another problem, such as having expired.
     #[error("its certificate {0}")]

@@ -11,6 +11,7 @@ help-in-procedure = Code of the administrative procedure to which the call belon
 help-consent = Id of the consent on which the call relies, with the basis "consent"
 help-tls = Folder of the certificate to use: an agency's, or an operator's or auditor's for their commands
 help-operator-tls = Folder of an operator's certificate, used for commands about the cluster
+help-server-name = The name for which a node's certificate must be valid, instead of the endpoint's host. Through a tunnel, use nodes.dancu
 help-auditor-tls = Folder of an auditor's certificate, used for commands about the audit trail
 help-consistency = linearizable, at-least=REVISION, stale=MILLISECONDS, as-of=REVISION or as-of=TIME, for example 2026-01-31 or 2026-01-31T10:00
 help-unit-edition = Convert addresses to this edition of administrative units, where it has exactly one unit for them

@@ -11,6 +11,7 @@ help-in-procedure = Mã thủ tục hành chính liên quan
 help-consent = Mã của sự đồng ý, khi căn cứ là "consent"
 help-tls = Thư mục chứng thư của cơ quan; với lệnh của người vận hành hoặc kiểm tra là chứng thư của họ
 help-operator-tls = Thư mục chứng thư của người vận hành, dùng cho các lệnh về hệ thống
+help-server-name = Tên phải có trong chứng thư của máy chủ, thay cho tên trong địa chỉ kết nối. Khi đi qua đường hầm, dùng nodes.dancu
 help-auditor-tls = Thư mục chứng thư của người kiểm tra, dùng cho các lệnh về nhật ký truy cập
 help-consistency = Dữ liệu của lúc nào: linearizable (mới nhất), at-least=PHIÊN_BẢN, stale=MILI_GIÂY, as-of=PHIÊN_BẢN hoặc as-of=THỜI_ĐIỂM, ví dụ 2026-01-31 hoặc 2026-01-31T10:00
 help-unit-edition = Chuyển địa chỉ sang danh mục đơn vị hành chính này, nếu ở đó chỉ có một đơn vị tương ứng

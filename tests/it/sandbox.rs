@@ -1,0 +1,60 @@
+//! Tests that the sandbox, `dancu dev --sample`, responds as `docs/sandbox.md` says.
+
+use dancu_harness::browser::Browser;
+use dancu_harness::command::{VARIABLES, dancu};
+use dancu_harness::dev::{Dev, base_port};
+
+use crate::register_tools::Clerk;
+
+const PAGE: &str = include_str!("../../docs/sandbox.md");
+
+fn check_test_people(dev: &Dev) {
+    let tls = dev.ready["sample"]["bank"].as_str().unwrap();
+    let context = ["--purpose", "know-your-customer", "--basis", "law", "--in-procedure", "2.002341"];
+    let bank = Clerk::at(dev, 3).with(["--tls", tls]).with(context);
+    let rows: Vec<&str> = PAGE.lines().filter(|line| line.starts_with("| 0")).collect();
+    assert_eq!(rows.len(), 20);
+    let response = |arguments: &[&str]| {
+        let output = dancu(bank.arguments(arguments)).arg("--json").output().unwrap();
+        serde_json::from_slice::<serde_json::Value>(&output.stdout).unwrap_or_default()
+    };
+    let mut wrong = Vec::new();
+    for row in rows {
+        let cells: Vec<&str> =
+            row.trim_matches('|').split('|').map(|cell| cell.trim().trim_matches('`')).collect();
+        let [id, name, born, _, all_match, standing, card] = cells[..] else { panic!("{row}") };
+        let person = response(&["verify", id, "--name", name, "--born", born]);
+        let paper =
+            response(&["credential", "verify", &format!("identity_card={id}"), "--issued", "2024-08-01"]);
+        let got =
+            format!("{} {} {}", person["all_match"], person["standing"], paper["verdict"]).replace('"', "");
+        if got != format!("{all_match} {standing} {card}") {
+            wrong.push(format!("{row} is {got}"));
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn sandbox_responds_as_its_page_says_also_after_an_interrupted_start() {
+    let (directory, port) = (tempfile::tempdir().unwrap(), base_port());
+    let data = directory.path().join("dancu-dev");
+    let dev = Dev::start_with(&data, port, &["--sample"]);
+    check_test_people(&dev);
+    let revision =
+        |dev: &Dev| Clerk::at(dev, 0).does(&["person", "get", "--uid", "10020"])["meta"]["revision"].clone();
+    let complete = revision(&dev);
+    assert!(complete.is_u64());
+    dev.interrupt();
+
+    std::fs::remove_file(data.join("sandbox")).unwrap();
+    let dev = Dev::start_with(&data, port, &["--sample"]);
+    assert_eq!(revision(&dev), complete, "nothing is added twice");
+    check_test_people(&dev);
+
+    let mut console = dancu(["--json", "console", "--officer", "1", "-e", &dev.address(0)]);
+    VARIABLES.iter().fold(&mut console, |console, variable| console.env_remove(variable));
+    let desk = Browser::of(console.current_dir(directory.path())).page("/desk", "en");
+    assert!(desk.contains("Mai Thị Xuân"), "the console needs no certificate options: {desk}");
+    dev.interrupt();
+}
