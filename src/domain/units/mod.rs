@@ -85,7 +85,7 @@ pub use address::{ADDRESS_FIELDS, Coverage, addresses, covers, in_edition};
 #[doc(hidden)]
 pub use communes::{commune, communes_of, has_moved, units_in};
 pub use former::covers_former;
-pub use named::{Named, Written, addressed, named, without};
+pub use named::{Named, Written, addressed, named, resembling, without};
 pub use names::{bearing, is_called};
 use table::TABLE;
 pub use territory::Territory;

@@ -15,7 +15,7 @@
 use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
 
 use super::Unit;
-use super::names::{KINDS, bearing, begins, called, contains, is_called, kind_of, only, province};
+use super::names::{KINDS, bearing, begins, called, contains, is_called, kind_of, nearest, only, province};
 use crate::text;
 
 /// The maximum number of words in a province's name.
@@ -99,6 +99,17 @@ pub fn addressed(text: &str, edition: UnitEdition) -> Result<Named, Vec<&'static
         units
     });
     Err(several.find(|units| units.len() > 1).unwrap_or_default())
+}
+
+/// The communes that an address may mean if it misspells the name of its commune. If the address has a province, they are in that
+/// province.
+pub fn resembling(text: &str) -> Vec<&'static Unit> {
+    let (rest, around) = match named(text, Unspecified, Written::Now) {
+        Some(found) => (found.rest, Some(found.unit)),
+        None => (text::nfc_trimmed(text).to_string(), None),
+    };
+    let name = parts(&rest, SplitAt::Kinds).pop().map_or("", |(_, name)| name);
+    nearest(name, |unit| unit.code.len() == 5 && around.is_none_or(|around| !around.is_apart(unit)))
 }
 
 /// Strips the names of this unit and of its enclosing units from the end of an address.
@@ -436,6 +447,24 @@ mod tests {
             before.len() > of_today.len() && before.iter().all(|unit| unit.ends_with("@63")),
             "{before:?}"
         );
+    }
+
+    #[test]
+    fn misspelled_commune_resembles_the_right_one() {
+        let codes =
+            |text: &str| resembling(text).into_iter().map(|unit| code(Some(unit))).collect::<Vec<_>>();
+        for text in [
+            "phường Hoàn Kiếmm, Hà Nội",
+            "Số 5, P. Hoàn Kiêm, TP Hà Nội",
+            "Hoan Kime, Ha Noi",
+            "phường Hoàn Kiếmm",
+        ] {
+            assert_eq!(codes(text), ["00070@34"], "{text}");
+        }
+        for text in ["", "nowhere", "Số 5, Hà Nội", "phường Hoàn Kiếmm, Cà Mau", &"a".repeat(10_000)]
+        {
+            assert_eq!(codes(text), [""; 0], "{text}");
+        }
     }
 
     /// Every commune is found by its own name and province, and by the name that it had.

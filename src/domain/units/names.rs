@@ -128,6 +128,36 @@ pub(super) fn called(name: &str, of: impl Fn(&Unit) -> bool) -> Vec<(&'static Un
     found.into_iter().map(|(unit, same_kind, _)| (unit, same_kind)).collect()
 }
 
+/// The units that pass the filter `of` and whose names are closest to this one. Diacritics do not count, and the name may have one
+/// typing error for every four letters, at most two. Current units take precedence.
+pub(super) fn nearest(name: &str, of: impl Fn(&Unit) -> bool) -> Vec<&'static Unit> {
+    let name = text::folded(kind_of(name).1);
+    let most = (name.len() / 4).min(2);
+    let mut found: Vec<((usize, bool), &'static Unit)> = Vec::new();
+    for (known, units) in BY_NAME.iter().filter(|(known, _)| known.len().abs_diff(name.len()) <= most) {
+        let errors = edit_distance(name.as_bytes(), known.as_bytes());
+        let units = units.iter().map(|(unit, _)| *unit).filter(|unit| errors <= most && of(unit));
+        found.extend(units.map(|unit| ((errors, unit.edition != V34), unit)));
+    }
+    found.sort_by_key(|(rank, unit)| (*rank, unit.code));
+    found.dedup();
+    let best = found.first().map(|(rank, _)| *rank);
+    found.into_iter().filter(|(rank, _)| Some(*rank) == best).map(|(_, unit)| unit).collect()
+}
+
+/// The Levenshtein distance.
+fn edit_distance(one: &[u8], other: &[u8]) -> usize {
+    let mut row: Vec<usize> = (0..=other.len()).collect();
+    for (done, letter) in one.iter().enumerate() {
+        let mut diagonal = std::mem::replace(&mut row[0], done + 1);
+        for (at, known) in other.iter().enumerate() {
+            let least = (diagonal + usize::from(letter != known)).min(row[at] + 1).min(row[at + 1] + 1);
+            diagonal = std::mem::replace(&mut row[at + 1], least);
+        }
+    }
+    row[other.len()]
+}
+
 /// How similar two names are.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Likeness {
