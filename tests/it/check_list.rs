@@ -48,17 +48,17 @@ const PLANTED: [Planted; 50] = [
     ("birth_date", |_| json!("1911-11-11"), "differs", &["birth_date"]),
     ("birth_date", |_| json!("1911-11"), "differs", &["birth_date"]),
     ("birth_date", |_| json!("1911"), "differs", &["birth_date"]),
-    ("birth_date", |_| json!("1990-13-40"), "differs", &["birth_date"]),
+    ("birth_date", |_| json!("1990-13-40"), "unreadable", &[]),
     ("birth_date", |old| json!(text(old)[..4]), "same", &[]),
     ("birth_date", |old| json!(text(old)[..7]), "same", &[]),
     ("birth_date", |_| json!("17.5.1990"), "unreadable", &[]),
     ("birth_date", |_| Value::Null, "same", &[]),
     ("personal_id", mistyped, "differs", &["personal_id"]),
-    ("personal_id", |old| json!(text(old)[1..]), "differs", &["personal_id"]),
+    ("personal_id", |old| json!(text(old)[1..]), "unreadable", &[]),
     ("personal_id", |_| Value::Null, "same", &[]),
     ("old_id_numbers", |_| json!(["999999999"]), "differs", &["old_id_number"]),
     ("old_id_numbers", |old| json!([old[0], "999999999"]), "differs", &["old_id_number"]),
-    ("old_id_numbers", |_| json!(["99"]), "differs", &["old_id_number"]),
+    ("old_id_numbers", |_| json!(["99"]), "unreadable", &[]),
     ("permanent_residence", |_| unit("04"), "differs", &["permanent_residence"]),
     ("permanent_residence", |_| unit("00004"), "differs", &["permanent_residence"]),
     ("permanent_residence", |_| json!({ "country": "FR" }), "differs", &["permanent_residence"]),
@@ -229,6 +229,30 @@ fn check_writes_table_output_for_table_input() {
     here.fails(2, &["check", list, "--output", list], "names the list itself");
     here.fails(2, &["check", list, "--output", "copy.pdf"], ".xlsx, .csv or .ndjson");
     here.fails(2, &["check", "/dev/null"], "save it as a file");
+    dev.interrupt();
+}
+
+/// A script gets no question: an undecided column keeps a check from succeeding and an import from writing.
+#[test]
+fn undecided_column_fails_a_script_until_it_is_answered() {
+    let (folder, dev, here, _) = two_clerks();
+    let write = |name: &str, text: &str| {
+        std::fs::write(folder.path().join(name), text).unwrap();
+        folder.path().join(name).to_str().unwrap().to_owned()
+    };
+    let list = write("list.csv", "Họ tên,Ngày sinh,CCCD,Diện\nTrần Văn An,17/05/1950,001050700011,Nam\n");
+    here.fails(2, &["import", "--check", &list], "undecided: \"Diện\"");
+    here.fails(2, &["import", "--mapping", &format!("{list}.mapping.toml"), &list], "nothing was imported");
+    assert_eq!(here.ends(1, &["check", &list])["outcomes"], json!({ "not_found": 1 }));
+
+    let answers = write("answers.toml", "[answers]\n\"Diện\" = \"gender\"\n");
+    assert_eq!(here.does(&["import", "--mapping", &answers, &list])["created"], 1);
+    let summary = here.ends(1, &["check", &list]);
+    assert_eq!(
+        (&summary["outcomes"], &summary["undecided_columns"]),
+        (&json!({ "same": 1 }), &json!(["Diện"]))
+    );
+    assert_eq!(here.does(&["check", "--mapping", &answers, &list])["cells"]["gender"]["same"], 1);
     dev.interrupt();
 }
 

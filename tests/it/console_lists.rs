@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use dancu_harness::TIMEOUT;
 use dancu_harness::browser::Browser;
-use dancu_harness::command::dancu;
+use dancu_harness::command::{dancu, json};
 use dancu_harness::dev::{Dev, base_port};
 use rustix::process::Signal;
 use serde_json::Value;
@@ -157,6 +157,39 @@ fn console_list_check_survives_a_lost_connection_and_cleans_up() {
         browser.end(signal);
         assert_eq!(files(&temporary), 0, "{signal:?}");
     }
+    dev.interrupt();
+}
+
+#[test]
+fn console_asks_about_an_undecided_column_and_remembers_the_answer() {
+    let directory = tempfile::tempdir().unwrap();
+    let dev = Dev::start_at(&directory.path().join("data"), base_port());
+    let people = population(&Clerk::at(&dev, 0), directory.path());
+    let configuration = directory.path().join("configuration");
+    let mut command = dancu(["--json", "console", "-e", &dev.address(0)]);
+    let browser = Browser::of(command.env("TMPDIR", directory.path()).env("XDG_CONFIG_HOME", &configuration));
+    let list = |count: usize| {
+        let table = table(&people, count).replace("Ngày sinh", "<b>Mốc");
+        table.lines().take(1 + count).collect::<Vec<_>>().join("\n")
+    };
+    let question = "choose not to compare them: &lt;b&gt;Mốc";
+    let page = choose(&browser, "list.csv", list(5).as_bytes());
+    assert!(page.contains(question) && !page.contains("<b>"), "{page}");
+    assert!(page.contains("<td><strong>Họ và tên") && page.contains("<td class=\"quiet\">Ghi chú"), "{page}");
+    browser.look("list-question", &["/lists"]);
+
+    // Without an answer, the comparison does not begin.
+    press(&browser, "/lists/compare", "");
+    shows(&browser, question);
+    press(&browser, "/lists/compare", "column=&column=&column=birth_date&column=&remember=1");
+    shows(&browser, "No row needs attention.");
+
+    assert!(!choose(&browser, "next.csv", list(7).as_bytes()).contains(question));
+    let next = directory.path().join("next.csv");
+    std::fs::write(&next, list(7)).unwrap();
+    let mut check = dancu(["--json", "check", "-e", &dev.address(0)]);
+    let summary = json(check.arg(&next).env("XDG_CONFIG_HOME", &configuration), 0);
+    assert_eq!(summary["cells"]["birth_date"]["same"], 7);
     dev.interrupt();
 }
 

@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 
 use super::access::Access;
 use super::claims::{DOCUMENTS, FIELDS, document, is_always_compared, name, value_of};
-use super::section::Section;
-use crate::import::{FileFormat, Layout, SheetLayout, Skipped, Understood, column_letter};
+use super::section::{Section, Use};
+use crate::import::answers::undecided;
+use crate::import::{FileFormat, ID_NUMBER, Layout, SheetLayout, Skipped, Understood, column_letter};
 use crate::m;
 
 /// Maximum number of lines that one sentence lists.
@@ -18,14 +19,14 @@ const MAX_LINES: usize = 20;
 #[derive(Clone, Default)]
 pub struct Account {
     /// `None` for JSON.
-    sheets: Option<Vec<SheetLayout>>,
+    layout: Option<Layout>,
     access: Access,
 }
 
 /// Whether a field of a mapping, or the target of a column, takes part in a check.
 pub fn is_compared_field(field: &str) -> bool {
-    let whole = field.split(['.', '[']).next().unwrap_or_default();
-    let is_number = whole == "credentials" && field.ends_with(".number");
+    let whole = field.split(['.', '[', ':']).next().unwrap_or_default();
+    let is_number = field == ID_NUMBER || (whole == "credentials" && field.ends_with(".number"));
     is_number || value_of(field).or_else(|| value_of(whole)).is_some()
 }
 
@@ -50,8 +51,7 @@ fn in_words(values: &[i32]) -> String {
 impl Account {
     /// The account of a list, for an agency with these permissions.
     pub fn new(layout: &Layout, access: &Access) -> Self {
-        let sheets = (!matches!(layout.format, FileFormat::Json)).then(|| layout.sheets.clone());
-        Self { sheets, access: access.clone() }
+        Self { layout: (layout.format != FileFormat::Json).then(|| layout.clone()), access: access.clone() }
     }
 
     /// Records that the registry refused to compare a value, although it did not say so beforehand.
@@ -60,13 +60,16 @@ impl Account {
     }
 
     fn sheets(&self) -> impl Iterator<Item = &SheetLayout> {
-        self.sheets.iter().flatten()
+        self.layout.iter().flat_map(|layout| &layout.sheets)
     }
 
     /// The values that a column is compared with, or why it is not compared.
     fn usage(&self, sheet: &SheetLayout, column: &Understood) -> Result<Vec<i32>, Text> {
         let [id, old_id] = [Attribute::PersonalId, Attribute::OldIdNumber].map(i32::from);
-        let has = |value: i32| filled(sheet).any(|column| values(column).any(|held| held == value));
+        let has = |value: i32| {
+            filled(sheet)
+                .any(|other| other.person == column.person && values(other).any(|held| held == value))
+        };
         // Looking a person up by a number confirms the number, which needs no permission to verify it.
         let is_first_key =
             |value: i32| !has(0) && (value == id || !has(id) && (value == old_id || !has(old_id)));
@@ -101,12 +104,17 @@ impl Account {
         titles
     }
 
-    /// A warning for each sheet that may have people who are not checked, although the user did not exclude them.
+    /// A warning about the undecided columns, and one for each sheet that may have people who are not checked, although the user did
+    /// not exclude them.
     pub fn missed(&self) -> impl Iterator<Item = String> {
-        self.sheets().filter(|sheet| sheet.misses_people()).map(|sheet| match sheet.missed() {
-            Some(why) => localize(m::CheckSheetMissed { sheet: &sheet.name, why: why.text() }),
-            None => in_sheet(sheet, missed_lines(sheet)),
-        })
+        let columns =
+            self.layout.as_ref().and_then(undecided).map(|columns| localize(m::CheckUndecided { columns }));
+        columns.into_iter().chain(self.sheets().filter(|sheet| sheet.misses_people()).map(|sheet| {
+            match sheet.missed() {
+                Some(why) => localize(m::CheckSheetMissed { sheet: &sheet.name, why: why.text() }),
+                None => in_sheet(sheet, missed_lines(sheet)),
+            }
+        }))
     }
 
     /// The values of a JSON list that are compared.
@@ -118,7 +126,7 @@ impl Account {
 
     /// The whole account. `reword` adapts the reasons to the place where they are shown.
     pub fn sections(&self, reword: fn(Text) -> Text) -> Vec<Section> {
-        if self.sheets.is_none() {
+        if self.layout.is_none() {
             let values = in_words(&self.json_values());
             return vec![Section::sentence(localize(m::AccountJson { values }))];
         }
@@ -134,14 +142,22 @@ impl Account {
             };
             let heading = heading(sheet);
             let table = Section::table(&heading, &header, filled(sheet).map(row).collect());
-            sections.push(table.unwrap_or_else(|| Section::sentence(heading)));
+            let usage = |column: &Understood| match (column.doubt, self.usage(sheet, column)) {
+                (Some(_), _) => Use::Undecided,
+                (None, Ok(_)) => Use::Compared,
+                (None, Err(_)) => Use::NotCompared,
+            };
+            sections.push(Section {
+                uses: filled(sheet).map(usage).collect(),
+                ..table.unwrap_or_else(|| Section::sentence(heading))
+            });
         }
         sections
     }
 
     /// The account in a few lines: what is compared, and what is not.
     pub fn outline(&self) -> Vec<Section> {
-        if self.sheets.is_none() {
+        if self.layout.is_none() {
             return self.sections(|why| why);
         }
         let line = |sheet: &SheetLayout| {
@@ -162,13 +178,24 @@ impl Account {
 
     fn meaning(&self, sheet: &SheetLayout, column: &Understood, reword: fn(Text) -> Text) -> String {
         let is_address = |target: &String| target.ends_with("residence") || target.contains("place");
-        match self.usage(sheet, column) {
+        let compared = match self.usage(sheet, column) {
             Ok(values) if column.targets.iter().any(is_address) => {
                 localize(m::AccountUnitOnly { values: in_words(&values) })
             }
+            Ok(_) if column.field == "physical_status.since" => localize(m::ACCOUNT_DEATH_ONLY),
             Ok(values) => in_words(&values),
-            Err(why) => localize(m::AccountNotCompared { why: reword(why) }),
-        }
+            Err(why) => {
+                return column.doubt.map_or_else(
+                    || localize(m::AccountNotCompared { why: reword(why) }),
+                    |why| localize(m::AccountUndecided { why }),
+                );
+            }
+        };
+        let is_one_of_several = sheet.columns.iter().any(|other| other.person > 0);
+        let compared = if is_one_of_several { of_person(column.person, &compared) } else { compared };
+        column
+            .doubt
+            .map_or(compared.clone(), |why| format!("{compared}; {}", localize(m::AccountUndecided { why })))
     }
 
     /// The sheets with their filled columns, as JSON.
@@ -178,6 +205,7 @@ impl Account {
                 let usage = self.usage(sheet, column);
                 json!({
                     "column": column.column, "letter": column_letter(column.position), "filled": column.filled,
+                    "person": usage.is_ok().then_some(column.person + 1), "undecided": column.doubt.map(Text::english),
                     "why": usage.as_ref().err().map(|why| why.english()),
                     "compared": usage.iter().flatten().map(|value| name(*value)).collect::<Vec<_>>(),
                 })
@@ -191,11 +219,21 @@ impl Account {
         self.sheets().map(sheet).collect()
     }
 
+    /// The headers of the undecided columns.
+    pub fn undecided(&self) -> Vec<&str> {
+        self.layout.iter().flat_map(Layout::undecided).map(|column| column.column.as_str()).collect()
+    }
+
     /// The filled columns that are not compared, as JSON.
     pub fn unused_json(&self) -> Value {
         let unused = self.unused();
         unused.map(|(sheet, column, why)| json!({ "sheet": sheet.name, "column": column.column, "why": why.english() })).collect()
     }
+}
+
+/// A text after the number of the person with this index.
+pub fn of_person(index: usize, text: &str) -> String {
+    localize(m::AccountPerson { number: index + 1, text })
 }
 
 /// A text after the name of its sheet, if that has one.

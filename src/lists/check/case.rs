@@ -1,4 +1,4 @@
-//! The inquiry about one row: which question comes next, and what each response means. `verifier` makes the calls.
+//! The inquiry about one person of a row: which question comes next, and what each response means. `verifier` makes the calls.
 //!
 //! ```text
 //! each number ─found─▶ name (and birth date) ─▶ all claims ─other name─▶ has somebody else this name? ─▶ documents
@@ -24,7 +24,7 @@ use super::namesakes::{Choice, Searched};
 use super::reason::Reason;
 use super::registry::Refusal;
 use super::repeats::{Kind, Repeat};
-use crate::import::{Reading, Row};
+use crate::import::{MIN_DIGITS, Reading, Row};
 use crate::m;
 use crate::messages::located;
 
@@ -33,9 +33,6 @@ const NAME: &[Attribute] = &[Attribute::FullName];
 
 /// The first claims for a holder who may be a stranger.
 const NAME_AND_BIRTH: &[Attribute] = &[Attribute::FullName, Attribute::BirthDate];
-
-/// An unreadable cell with fewer digits than this does not state a number.
-const MIN_DIGITS: usize = 8;
 
 /// An unreadable cell with this many digits states several personal ids, so the row may be about several people.
 const SEVERAL_IDS: usize = 24;
@@ -62,14 +59,14 @@ pub struct Holder {
     id: String,
 }
 
-/// One row that is being checked.
+/// One person of a row who is being checked.
 pub struct Case<'c> {
     /// The row's values.
     pub reading: Reading,
     /// The row's numbers.
     pub numbers: Vec<Number>,
     /// The row's relations to other rows.
-    pub repeats: &'c [Repeat],
+    pub repeats: Vec<Repeat>,
     /// The agency's permissions.
     pub access: &'c Access,
     /// What happens next.
@@ -78,6 +75,8 @@ pub struct Case<'c> {
     pub holder: Option<Holder>,
     /// The result so far.
     pub finding: Finding,
+    /// The values that the registry rejected as malformed.
+    pub invalid: Vec<i32>,
     /// How many of the numbers have been tried or passed over.
     tried: usize,
     /// The values whose numbers nobody has.
@@ -91,7 +90,7 @@ impl<'c> Case<'c> {
     pub fn new(
         row: &Row,
         reading: Reading,
-        repeats: &'c [Repeat],
+        repeats: Vec<Repeat>,
         access: &'c Access,
         is_careful: bool,
     ) -> Self {
@@ -110,11 +109,12 @@ impl<'c> Case<'c> {
             access,
             step: Step::Done,
             holder: None,
+            invalid: Vec::new(),
             tried: 0,
             unknown: Vec::new(),
             malformed,
         };
-        if !repeats.iter().any(|repeat| repeat.kind == Kind::FurtherVersion) {
+        if !case.repeats.iter().any(|repeat| repeat.kind == Kind::FurtherVersion) {
             case.try_next_number(is_careful);
         }
         case
@@ -157,7 +157,9 @@ impl<'c> Case<'c> {
         } else if person.birth_date.is_some() && !name_of(person).is_empty() {
             self.step = Step::Search;
         } else if self.finding.outcome == Outcome::NotCompared {
-            self.finding.explain(Reason::NotSearched, m::NOTE_NOTHING_TO_FIND_BY);
+            let note =
+                if self.numbers.is_empty() { m::NOTE_NOTHING_TO_FIND_BY } else { m::NOTE_LOOKUP_FORBIDDEN };
+            self.finding.explain(Reason::NotSearched, note);
         }
     }
 
@@ -226,7 +228,8 @@ impl<'c> Case<'c> {
     /// Whether a namesake has another personal id, which the search did not show. It cannot be told from a typing error.
     fn has_hidden_number(&self) -> bool {
         self.holder.as_ref().is_some_and(|holder| holder.value.is_none() && holder.id.is_empty())
-            && self.finding.cell(Attribute::PersonalId) == Some(Cell::Other)
+            && (self.finding.cell(Attribute::PersonalId) == Some(Cell::Other)
+                || self.invalid.contains(&Attribute::PersonalId.into()))
     }
 
     fn not_verified(&mut self, why: &Rejection) {
@@ -282,7 +285,10 @@ impl<'c> Case<'c> {
             Some(_) => {}
         }
         let person = &self.reading.person;
-        for verdict in &result.verdicts {
+        let (invalid, verdicts): (Vec<_>, Vec<_>) =
+            result.verdicts.iter().partition(|it| it.verdict() == Verdict::InvalidInput);
+        self.invalid = invalid.into_iter().map(|verdict| verdict.attribute).collect();
+        for verdict in verdicts {
             finding.judge(verdict.attribute, Cell::of(verdict.verdict()));
             if let Some(reason) =
                 qualification(verdict, person.birth_date.as_ref().map(dancu_domain::date::precision))

@@ -22,10 +22,18 @@ const ESSENTIAL: [Attribute; 4] = [
 ];
 
 impl Case<'_> {
-    /// The final result for the row.
-    pub fn conclude(mut self, reader: &Reader) -> Finding {
-        let mut suspects = self.suspect_numbers();
+    /// The final result for the person. `is_repeated` says whether earlier rows have all people of the row.
+    pub fn conclude(mut self, reader: &Reader, is_repeated: bool) -> Finding {
+        let mut suspects = self.suspect_values();
         if let Some(key) = self.holder.as_ref().map(|holder| holder.value) {
+            for value in std::mem::take(&mut self.invalid) {
+                self.finding.worsen(Outcome::Unreadable);
+                self.finding.explain(
+                    Reason::UnreadableCell,
+                    m::NoteAbout { values: name(value), text: m::NOTE_INVALID },
+                );
+                suspects.push(value);
+            }
             self.account_for_verdicts(key);
         }
         let is_by_absence =
@@ -34,10 +42,12 @@ impl Case<'_> {
             self.finding.add(Reason::OnlyOwnProvinces);
         }
         self.account_for_cells();
-        for repeat in self.repeats {
+        for repeat in &self.repeats {
             match repeat.kind {
+                // Siblings have the same parents.
+                Kind::SamePerson if !is_repeated && self.reading.index > 0 => {}
                 Kind::SamePerson => {
-                    self.finding.worsen(Outcome::Repeated);
+                    self.finding.worsen(if is_repeated { Outcome::Repeated } else { Outcome::Same });
                     self.finding.explain(Reason::Repeated, repeat.note(reader));
                 }
                 Kind::FurtherVersion => self.finding.explain(Reason::Repeated, repeat.note(reader)),
@@ -72,9 +82,11 @@ impl Case<'_> {
             .is_some_and(|holder| holder.value == Some(value) || self.finding.cell(value) == Some(Cell::Same))
     }
 
-    /// The numbers that may be wrong although no verdict says so.
-    fn suspect_numbers(&self) -> Vec<i32> {
+    /// The values that may be wrong although no verdict says so.
+    fn suspect_values(&self) -> Vec<i32> {
         match self.finding.outcome {
+            _ if self.finding.has(Reason::NamesakeOfOtherGender) => vec![Attribute::Gender.into()],
+            _ if self.finding.has(Reason::NamesakeWithOtherBirthDate) => vec![Attribute::BirthDate.into()],
             Outcome::NotFound => self.numbers.iter().map(|number| number.value).collect(),
             Outcome::UnknownToken => vec![0],
             _ if self.finding.has(Reason::NameOrNumber) => {
@@ -97,7 +109,9 @@ impl Case<'_> {
         }
         let is_compared =
             |(value, cell): (&i32, &Cell)| Some(*value) != key && matches!(cell, Cell::Same | Cell::Other);
-        if finding.outcome == Outcome::Same && !finding.cells.iter().any(is_compared) {
+        // A column such as "CCCD mẹ" states only that a living person has the number.
+        let is_named = !self.reading.is_unnamed;
+        if finding.outcome == Outcome::Same && is_named && !finding.cells.iter().any(is_compared) {
             finding.worsen(Outcome::NotCompared);
             finding.add_note(m::NOTE_NOTHING_COMPARED);
         }
@@ -108,7 +122,7 @@ impl Case<'_> {
         let is_confirmed =
             key == Some(0) || is_same(Attribute::FullName) || (has_birthday && is_same(Attribute::BirthDate));
         if finding.outcome == Outcome::Same && !is_confirmed {
-            finding.worsen(Outcome::PartlyCompared);
+            finding.worsen(if is_named { Outcome::PartlyCompared } else { Outcome::Same });
             finding.add(Reason::OnlyNumber);
         }
         let is_open = |attribute: &Attribute| finding.cell(*attribute) == Some(Cell::NotKnown);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::reason::Reason;
 use crate::m;
-use crate::messages::FlatMessage;
+use crate::messages::{FlatMessage, located};
 
 /// The overall result for a row. The variants are ordered by urgency, most urgent first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -136,16 +136,20 @@ impl Cell {
     pub(super) fn of(verdict: Verdict) -> Self {
         match verdict {
             Verdict::Match => Self::Same,
-            // A malformed value cannot match any record.
-            Verdict::NoMatch | Verdict::InvalidInput => Self::Other,
+            Verdict::NoMatch => Self::Other,
             Verdict::NotPermitted => Self::NotLicensed,
-            Verdict::NotAvailable | Verdict::Unsupported | Verdict::Unspecified => Self::NotKnown,
+            Verdict::NotAvailable | Verdict::Unsupported | Verdict::InvalidInput | Verdict::Unspecified => {
+                Self::NotKnown
+            }
         }
     }
 }
 
-/// The result for one row. It contains no values from the list. From the registry it contains only the person's standing, the
-/// agency's token and the number that replaced a canceled one.
+/// The result for one row, or for one of its people. It contains no values from the list. From the registry it contains only the
+/// person's standing, the agency's token and the number that replaced a canceled one.
+///
+/// If a row has several people, its outcome, note, reasons and marked cells cover all of them, and its other fields are those of the
+/// first person.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Finding {
     /// The first line of the row.
@@ -173,6 +177,9 @@ pub struct Finding {
     /// The positions of the row's cells that the clerk must look at.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub marked: Vec<usize>,
+    /// The finding for each person, by the person's index, if the table has several people in a row.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub people: BTreeMap<usize, Finding>,
 }
 
 impl Finding {
@@ -188,11 +195,41 @@ impl Finding {
             token: String::new(),
             cells: BTreeMap::new(),
             marked: Vec::new(),
+            people: BTreeMap::new(),
         };
         if let Some(note) = note {
             finding.add_note(note);
         }
         finding
+    }
+
+    /// Combines the findings for the people of a row. `label` gives the header by which a note refers to a person.
+    pub(super) fn of_people<'l>(
+        line: u64,
+        people: BTreeMap<usize, Self>,
+        label: impl Fn(usize) -> &'l str,
+    ) -> Self {
+        let mut row = Self::without_verdicts(line, Outcome::Same, None);
+        if let Some(first) = people.get(&0) {
+            (row.standing, row.token, row.cells) = (first.standing, first.token.clone(), first.cells.clone());
+        }
+        for (index, person) in &people {
+            row.worsen(person.outcome);
+            row.marked.extend(&person.marked);
+            row.reasons.extend(person.reasons.iter().filter(|reason| !row.has(**reason)).collect::<Vec<_>>());
+            if !person.note.is_empty() {
+                row.add_note(located(label(*index), person.note_message()));
+            } else if person.outcome.needs_attention() {
+                row.add_note(located(label(*index), person.outcome.label()));
+            }
+        }
+        Self { people, ..row }
+    }
+
+    /// The finding for each person of the row, with the person's index.
+    pub fn each(&self) -> impl Iterator<Item = (usize, &Self)> {
+        let only = self.people.is_empty().then_some((0, self));
+        only.into_iter().chain(self.people.iter().map(|(index, person)| (*index, person)))
     }
 
     /// The note as a message, to be shown in the reader's language.
@@ -284,6 +321,8 @@ impl Finding {
         }
         if expected == Alive && cell == Some(Cell::Other) {
             self.worsen(Outcome::DeadOrMissing);
+        } else if expected == Deceased && self.standing() == Standing::Alive {
+            self.add_note(m::NOTE_ALIVE);
         }
         cell.filter(|cell| matches!(cell, Cell::Same | Cell::Other)).map(|cell| cell == Cell::Same)
     }

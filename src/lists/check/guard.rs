@@ -14,14 +14,16 @@ const WINDOW: usize = 200;
 /// The share of mismatches at which a check stops, in percent.
 const STOP_PERCENT: usize = 90;
 
-/// Whether each of the latest rows that were compared with the holder of their number had another name or birth date.
+/// Whether each of the latest rows had a person with another name or birth date than the holder of the person's number.
 #[derive(Default)]
 pub struct Guard(VecDeque<bool>);
 
 impl Guard {
     /// Looks at the next finding.
     pub fn add(&mut self, finding: &Finding) {
-        let Some(is_mismatch) = finding.mismatch() else { return };
+        let Some(is_mismatch) = finding.each().filter_map(|(_, person)| person.mismatch()).max() else {
+            return;
+        };
         if self.0.len() == WINDOW {
             self.0.pop_front();
         }

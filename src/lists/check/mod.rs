@@ -9,9 +9,9 @@
 //!
 //! The rows then pass through these modules:
 //!
-//! * `claims` converts a row to the numbers that identify its person, and the values to be compared.
-//! * `case` decides what to ask about a row, and `namesakes` whom a search by name has found. `verifier` makes the calls.
-//! * `conclusion` completes the result for a row, which is called a *finding*.
+//! * `claims` converts each person of a row to the numbers that identify the person, and the values to be compared.
+//! * `case` decides what to ask about a person, and `namesakes` whom a search by name has found. `verifier` makes the calls.
+//! * `conclusion` completes the result for a person, which is called a *finding*. A row has the worst outcome of its people.
 //! * `guard` stops the check if nearly every row mismatches.
 //! * `journal` saves the findings in a file as they arrive.
 //! * `copy` combines the list and the journal into the output file, `LIST.checked.xlsx` (or `.csv` or `.ndjson`).
@@ -68,7 +68,7 @@ use self::namesakes::Searches;
 pub use self::reason::Reason;
 use self::registry::{Cluster, Registry};
 use self::repeats::{Repeats, Survey};
-pub use self::section::Section;
+pub use self::section::{Section, Use};
 pub use self::summary::Summary;
 use self::verifier::{MAX_SUBJECTS, Verifier};
 use dancu_client::Client;
@@ -79,14 +79,14 @@ use dancu_ui::language::{Text, localize, tr};
 use dancu_ui::output::{Output, grouped, yes_or_no};
 use dancu_ui::{Failure, time};
 
-use super::import::{Row, Source, progress_bar, without_advice};
+use super::import::{Purpose, Row, Source, answers, progress_bar, without_advice};
 use crate::m;
 
 /// Maximum number of batches in flight.
 const CONCURRENT_BATCHES: usize = 4;
 
 /// Part of a journal's name. Findings of another version may stand for other comparisons, so they are not reused.
-const JOURNAL_VERSION: u32 = 2;
+const JOURNAL_VERSION: u32 = 3;
 
 /// Options of the command.
 #[derive(clap::Args)]
@@ -105,13 +105,19 @@ pub struct Args {
     connect: Connect,
 }
 
-/// Checks the list. The exit code is 0 if the registry agrees with every row, and 1 otherwise.
+/// Checks the list. The exit code is 0 if the registry agrees with every row and no column is undecided, and 1 otherwise.
 ///
 /// # Errors
 /// See [`Failure`]. After a failure, the same command resumes the check.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let Args { list, mapping, output: copy, keep_going, freshness, connect } = args;
-    let opened = List::open(&list, mapping.as_deref())?;
+    let opened = match &mapping {
+        Some(mapping) => List::open(&list, Some(mapping))?,
+        None => {
+            let open = |answers: &_| List::corrected(&list, None, answers);
+            answers::resolve(Purpose::Check, !output.is_json(), open, |list| list.source.layout())?
+        }
+    };
     let format = Format::of_list(&opened);
     let copy = copy.unwrap_or_else(|| format.beside(&list));
     let (reader, length) = (opened.source.reader(), opened.source.length());
@@ -131,6 +137,9 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         Ending::Stopped(why) => return Err(Failure::Input(format!("{why} {}", tr(m::CHECK_STOPPED_ADVICE)))),
     };
     output.result(|| summary.json(&copy), || summary.text(&copy, &reader, loss))?;
+    if let Some(column) = reader.layout().undecided().first() {
+        output.remark(localize(m::CheckUndecidedAdvice { column: format!("{:?}", column.column) }))?;
+    }
     Ok(yes_or_no(summary.agrees()))
 }
 

@@ -9,11 +9,12 @@
 //! | has a full birth date | is the only one whom no other cell contradicts, or is alive and the only one at all |
 //! | has a birth year, or day and month exchanged | is the only one whom no other cell contradicts, and the address agrees |
 //!
-//! A death is never reported on the strength of a birth year and a province.
+//! A death is never reported on the strength of a birth year and a province. A namesake who misses only by the gender, or by one in a
+//! part of the birth date, is never accepted, but the result says which cell to check.
 
 use std::sync::OnceLock;
 
-use dancu_domain::matching;
+use dancu_domain::{date, matching};
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::{
     Attribute, Claim, DatePrecision, FindPersonsRequest, FoundPerson, MatchStrength, PartialDate, Person,
@@ -42,6 +43,8 @@ const COMMUNE_DIGITS: usize = 5;
 #[derive(Default)]
 pub struct Namesakes {
     found: Vec<FoundPerson>,
+    /// If there are none, those whose birth date is next to the row's.
+    near: Vec<FoundPerson>,
     /// Whether there are more than were read.
     is_truncated: bool,
 }
@@ -84,9 +87,24 @@ impl Searches {
             }
         }
         if all.found.is_empty() && (1..=12).contains(&born.day) && born.day != born.month {
-            return self
+            match self
                 .born_on(registry, person, PartialDate { month: born.day, day: born.month, ..born })
-                .await;
+                .await?
+            {
+                Ok(exchanged) => all = exchanged,
+                refused => return Ok(refused),
+            }
+        }
+        if all.found.is_empty()
+            && born.day != 0
+            && person.personal_id.is_empty()
+            && person.old_id_numbers.is_empty()
+        {
+            for date in neighbors(born) {
+                all.near.extend(
+                    self.born_on(registry, person, date).await?.map(|near| near.found).unwrap_or_default(),
+                );
+            }
         }
         Ok(Ok(all))
     }
@@ -137,12 +155,24 @@ impl Searches {
             let is_last = page.next_page.is_empty() || !page.persons.iter().all(is_wanted);
             found.extend(page.persons.into_iter().filter(is_wanted));
             if is_last {
-                return Ok(Ok(Namesakes { found, is_truncated: false }));
+                return Ok(Ok(Namesakes { found, ..Namesakes::default() }));
             }
             request.page = page.next_page;
         }
-        Ok(Ok(Namesakes { found, is_truncated: true }))
+        Ok(Ok(Namesakes { found, near: Vec::new(), is_truncated: true }))
     }
+}
+
+/// The valid dates that differ from a date by one day, one month or one year, within that part.
+fn neighbors(born: PartialDate) -> impl Iterator<Item = PartialDate> + Send {
+    let moved = move |by: i32| {
+        let [year, month, day] = [born.year, born.month, born.day].map(|part| part.saturating_add_signed(by));
+        [PartialDate { day, ..born }, PartialDate { month, ..born }, PartialDate { year, ..born }]
+    };
+    [moved(-1), moved(1)]
+        .into_iter()
+        .flatten()
+        .filter(|near| near.day != 0 && near.month != 0 && date::check(near).is_ok())
 }
 
 /// The decision about the namesakes of a row.
@@ -288,6 +318,16 @@ impl Namesakes {
         let claims = claims(row);
         let mut all: Vec<Evidence> =
             self.found.iter().filter_map(|found| Evidence::of(found, row, &claims, stated)).collect();
+        let is_close = |one: &Evidence| {
+            one.is_spelled_alike && one.contradicted.is_empty() && one.has_number != Some(false)
+        };
+        let mut near = self.near.iter().filter_map(|found| Evidence::of(found, row, &claims, stated));
+        let near_miss = if all.iter().any(|one| one.has_other_gender && is_close(one)) {
+            Some(Reason::NamesakeOfOtherGender)
+        } else {
+            near.any(|one| !one.has_other_gender && is_close(&one))
+                .then_some(Reason::NamesakeWithOtherBirthDate)
+        };
         all.retain(|one| !one.has_other_gender);
         let has_rival_number = all.iter().any(|one| one.has_number == Some(false));
         let has_own_number = all.iter().any(|one| one.has_number == Some(true));
@@ -299,7 +339,9 @@ impl Namesakes {
         };
         let best = Some(fitting(true)).filter(|alike| !alike.is_empty()).unwrap_or_else(|| fitting(false));
         match (&all[..], &best[..]) {
-            ([], _) => Choice::Nobody(has_rival_number.then_some(Reason::NamesakeWithOtherNumber)),
+            ([], _) => {
+                Choice::Nobody(has_rival_number.then_some(Reason::NamesakeWithOtherNumber).or(near_miss))
+            }
             ([only], _) if only.has_birthday && (has_own_number || only.is_alive) => {
                 Choice::Person(only.held)
             }

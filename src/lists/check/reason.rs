@@ -41,6 +41,10 @@ reasons! {
     NameOrNumber, "name_or_number", REASON_NAME_OR_NUMBER;
     /// Somebody has the row's name and birth date, but not its number.
     NamesakeWithOtherNumber, "namesake_with_other_number", REASON_NAMESAKE_WITH_OTHER_NUMBER;
+    /// Somebody has the row's name and birth date, but the other gender.
+    NamesakeOfOtherGender, "namesake_of_other_gender", REASON_NAMESAKE_OF_OTHER_GENDER;
+    /// Somebody fits the row, except that the birth date is off by a day, a month or a year.
+    NamesakeWithOtherBirthDate, "namesake_with_other_birth_date", REASON_NAMESAKE_WITH_OTHER_BIRTH_DATE;
     /// The row fits several people.
     SeveralNamesakes, "several_namesakes", REASON_SEVERAL_NAMESAKES;
     /// Too little of the row confirms a namesake.

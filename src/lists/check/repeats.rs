@@ -4,6 +4,8 @@
 //! its claimants, first those whose birth year and gender agree with its digits. In the same way, at most two *versions* of one
 //! person are compared: rows that state different values, such as a borrower with another address for each loan.
 //!
+//! If a row has several people, each is compared only with the people in the same columns of the other rows.
+//!
 //! Only hashes are kept: about 64 bytes for a row with one number.
 
 use std::collections::HashMap;
@@ -50,6 +52,8 @@ pub enum Kind {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Repeat {
     line: u64,
+    /// The index of the person among those of the row.
+    index: u16,
     /// The relation.
     pub kind: Kind,
     other: u64,
@@ -70,6 +74,8 @@ impl Repeat {
 /// Hashes of what a row says about its person.
 struct Traits {
     line: u64,
+    /// The index of the person among those of the row.
+    index: u16,
     /// The name without diacritics and the birth date or, without a name, the first number.
     person: u32,
     /// The permanent residence; 0 if there is none.
@@ -85,6 +91,8 @@ struct Traits {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Mark {
     digest: u64,
+    /// See [`Traits::index`].
+    index: u16,
     /// The position in [`Survey::rows`].
     row: u32,
     /// Whether the digits of the number contradict the row.
@@ -109,8 +117,11 @@ impl Survey {
     /// Surveys some rows.
     pub fn of(reader: &Reader, rows: &[Row]) -> Self {
         let mut survey = Self::default();
-        for row in rows {
-            let Ok(reading) = reader.read(row) else { continue };
+        let readings = |row: &Row| reader.read(row).unwrap_or_default();
+        for (row, reading) in
+            rows.iter().flat_map(|row| readings(row).into_iter().map(move |reading| (row, reading)))
+        {
+            let index = reading.index as u16;
             let (person, position) = (&reading.person, survey.rows.len() as u32);
             let (name, numbers) = (name_of(person), numbers(person, reading.token.as_deref()));
             let born = person.birth_date.map(|date| (date.year, date.month, date.day));
@@ -119,11 +130,12 @@ impl Survey {
                 numbers.iter().take(1).chain(numbers.iter().skip(1).filter(|number| number.is_document()))
             {
                 let is_misfit = number.contradicts_year(person) || number.contradicts_gender(person);
-                survey.numbers.push(Mark { digest: number.digest(), row: position, is_misfit });
+                survey.numbers.push(Mark { digest: number.digest(), index, row: position, is_misfit });
             }
             if !name.is_empty() && born.is_some() {
                 survey.names.push(Mark {
                     digest: digest((name.to_lowercase(), born)),
+                    index,
                     row: position,
                     is_misfit: false,
                 });
@@ -134,6 +146,7 @@ impl Survey {
             };
             survey.rows.push(Traits {
                 line: row.line(),
+                index,
                 person: who as u32,
                 residence: person
                     .permanent_residence
@@ -162,7 +175,7 @@ impl Survey {
         self.numbers.dedup();
         self.names.sort_unstable();
         let mut found = Vec::new();
-        let is_equal = |one: &Mark, other: &Mark| one.digest == other.digest;
+        let is_equal = |one: &Mark, other: &Mark| (one.digest, one.index) == (other.digest, other.index);
         for group in self.numbers.chunk_by(is_equal).filter(|group| group.len() > 1) {
             self.with_one_number(group, &mut found);
         }
@@ -170,7 +183,7 @@ impl Survey {
             self.with_one_name(group, &mut found);
         }
         found.sort_unstable();
-        found.dedup_by_key(|repeat| (repeat.line, repeat.kind));
+        found.dedup_by_key(|repeat| (repeat.line, repeat.index, repeat.kind));
         Repeats(found)
     }
 
@@ -196,15 +209,16 @@ impl Survey {
         let second = group.iter().map(|mark| self.traits(mark)).find(|row| row.person != first.person);
         let mut first_lines = HashMap::new();
         for mark in group {
-            let &Traits { line, person, .. } = self.traits(mark);
+            let &Traits { line, index, person, .. } = self.traits(mark);
             let earliest = *first_lines.entry(person).or_insert(line);
             if earliest != line {
-                found.push(Repeat { line, kind: Kind::SamePerson, other: earliest });
+                found.push(Repeat { line, index, kind: Kind::SamePerson, other: earliest });
             }
             if let Some(second) = second {
                 let kind = Kind::Shared { number: mark.digest, is_tried: tried.contains(&person) };
                 found.push(Repeat {
                     line,
+                    index,
                     kind,
                     other: if person == first.person { second.line } else { first.line },
                 });
@@ -231,7 +245,12 @@ impl Survey {
             };
             let mut earlier = group[..position.min(MAX_NAMESAKES)].iter().map(|mark| self.traits(mark));
             let other = earlier.find(is_same).map(|earlier| earlier.line);
-            found.extend(other.map(|other| Repeat { line: row.line, kind: Kind::SamePerson, other }));
+            found.extend(other.map(|other| Repeat {
+                line: row.line,
+                index: row.index,
+                kind: Kind::SamePerson,
+                other,
+            }));
         }
     }
 }
@@ -243,7 +262,12 @@ fn limit_versions<'t>(rows: impl Iterator<Item = &'t Traits>, most: usize, found
         match compared.first() {
             _ if compared.iter().any(|earlier| earlier.version == row.version) => {}
             Some(first) if compared.len() >= most => {
-                found.push(Repeat { line: row.line, kind: Kind::FurtherVersion, other: first.line });
+                found.push(Repeat {
+                    line: row.line,
+                    index: row.index,
+                    kind: Kind::FurtherVersion,
+                    other: first.line,
+                });
             }
             _ => compared.push(row),
         }
@@ -255,21 +279,27 @@ fn limit_versions<'t>(rows: impl Iterator<Item = &'t Traits>, most: usize, found
 pub struct Repeats(Vec<Repeat>);
 
 impl Repeats {
-    /// The relations of one row.
-    pub fn of(&self, line: u64) -> &[Repeat] {
+    /// The relations of one person of a row.
+    pub fn of(&self, line: u64, index: usize) -> Vec<Repeat> {
         let from = &self.0[self.0.partition_point(|repeat| repeat.line < line)..];
-        &from[..from.iter().take_while(|repeat| repeat.line == line).count()]
+        from.iter()
+            .take_while(|repeat| repeat.line == line)
+            .filter(|repeat| usize::from(repeat.index) == index)
+            .copied()
+            .collect()
     }
 
     /// Lists the first related rows; `None` if there are none.
     pub fn section(&self, reader: &Reader) -> Option<Section> {
-        let count = self.0.chunk_by(|one, other| one.line == other.line).count();
+        let shown: Vec<&Repeat> =
+            self.0.iter().filter(|it| it.index == 0 || it.kind != Kind::SamePerson).collect();
+        let count = shown.chunk_by(|one, other| one.line == other.line).count();
         let mut heading = localize(m::CheckRepeats { count: grouped(count as u64) });
-        if self.0.len() > MAX_LISTED {
+        if shown.len() > MAX_LISTED {
             heading = format!("{heading} {}", tr(m::CHECK_REPEATS_TRUNCATED));
         }
         let row = |repeat: &Repeat| vec![place(reader, repeat.line), localize(repeat.note(reader))];
-        let rows = self.0.iter().take(MAX_LISTED).map(row).collect();
+        let rows = shown.into_iter().take(MAX_LISTED).map(row).collect();
         Section::table(&heading, &[m::CHECK_HEADER_LINE, m::CHECK_HEADER_NOTE], rows)
     }
 }

@@ -1,14 +1,14 @@
 //! Summarizes the comparison of a list with the registry: how many rows match, which columns have mismatches, and which rows most
 //! need attention.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use dancu_ui::language::{Text, localize, tr, word};
 use dancu_ui::output::grouped;
 use serde_json::{Value, json};
 
-use super::account::Account;
+use super::account::{Account, of_person};
 use super::claims::name;
 use super::finding::{Cell, Finding, Outcome};
 use super::reason::Reason;
@@ -29,6 +29,8 @@ pub struct Summary {
     outcomes: BTreeMap<Outcome, (u64, Vec<Finding>)>,
     /// By attribute: the number of cells by verdict, in the order of [`Cell::ALL`].
     cells: BTreeMap<i32, [u64; 4]>,
+    /// The attributes with verdicts, by the index of their person.
+    attributes: BTreeMap<usize, BTreeSet<i32>>,
     /// The rows that need attention and whose findings are kept, by line. Complete once the copy is written.
     rows: BTreeMap<u64, Row>,
     /// The number of rows with each reason.
@@ -38,6 +40,8 @@ pub struct Summary {
     account: Account,
     /// Whether the registry returned tokens.
     pub has_tokens: bool,
+    /// Whether a table has several people in a row.
+    pub has_people: bool,
 }
 
 /// The line of a row as the user sees it, with its sheet if there are several.
@@ -51,7 +55,8 @@ impl Summary {
     pub fn add(&mut self, finding: &Finding) {
         let (rows, named) = self.outcomes.entry(finding.outcome).or_default();
         *rows += 1;
-        self.has_tokens |= !finding.token.is_empty();
+        self.has_tokens |= finding.each().any(|(_, person)| !person.token.is_empty());
+        self.has_people |= !finding.people.is_empty();
         self.without_standing +=
             u64::from(finding.outcome == Outcome::PartlyCompared && finding.has(Reason::StandingUnknown));
         for reason in &finding.reasons {
@@ -60,9 +65,12 @@ impl Summary {
         if named.len() < MAX_KEPT {
             named.push(finding.clone());
         }
-        for (attribute, cell) in &finding.cells {
-            let position = Cell::ALL.iter().position(|other| other == cell).unwrap_or_default();
-            self.cells.entry(*attribute).or_default()[position] += 1;
+        for (index, person) in finding.each() {
+            self.attributes.entry(index).or_default().extend(person.cells.keys());
+            for (attribute, cell) in &person.cells {
+                let position = Cell::ALL.iter().position(|other| other == cell).unwrap_or_default();
+                self.cells.entry(*attribute).or_default()[position] += 1;
+            }
         }
     }
 
@@ -104,12 +112,12 @@ impl Summary {
         self.outcomes.values().map(|(rows, _)| rows).sum()
     }
 
-    /// Whether the registry agrees with every row, and nobody may have been passed over.
+    /// Whether the registry agrees with every row, no column is undecided, and nobody may have been passed over.
     pub fn agrees(&self) -> bool {
         self.outcomes.keys().eq([&Outcome::Same]) && self.account.missed().next().is_none()
     }
 
-    /// What the counts do not show: people who were not checked at all, or not for deaths.
+    /// What the counts do not show: undecided columns, and people who were not checked at all, or not for deaths.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings: Vec<String> = self.account.missed().collect();
         if self.without_standing != 0 {
@@ -128,9 +136,9 @@ impl Summary {
         self.account.sections(without_advice)
     }
 
-    /// The attributes with verdicts.
-    pub fn attributes(&self) -> impl Iterator<Item = i32> {
-        self.cells.keys().copied()
+    /// The attributes with verdicts, by the index of their person.
+    pub fn attributes(&self) -> &BTreeMap<usize, BTreeSet<i32>> {
+        &self.attributes
     }
 
     /// The summary as JSON.
@@ -145,6 +153,7 @@ impl Summary {
         let reasons = self.reasons.iter().map(|(reason, rows)| (reason.word().to_owned(), json!(rows)));
         json!({
             "unread_columns": self.account.unused_json(), "sheets": self.account.sheets_json(),
+            "undecided_columns": self.account.undecided(),
             "reasons": Value::Object(reasons.collect()),
             "standing_not_checked": self.without_standing,
             "rows": self.rows(), "agrees": self.agrees(), "copy": copy.display().to_string(),
@@ -196,12 +205,22 @@ impl Summary {
 
     /// The first rows of each outcome that needs attention.
     fn urgent_rows(&self, reader: &Reader, most: usize) -> Option<Section> {
-        let row = |finding: &Finding| {
-            let differing = finding.cells.iter().filter(|(_, cell)| **cell == Cell::Other);
-            let differing: Vec<String> = differing.map(|(value, _)| word(name(*value))).collect();
-            let note = localize(finding.note_message());
-            vec![place(reader, finding.line), word(finding.outcome.word()), differing.join(", "), note]
-        };
+        let row =
+            |finding: &Finding| {
+                let mut differing = Vec::new();
+                for (index, person) in finding.each() {
+                    let values = person
+                        .cells
+                        .iter()
+                        .filter(|(_, cell)| **cell == Cell::Other)
+                        .map(|(value, _)| word(name(*value)));
+                    differing.extend(values.map(|value| {
+                        if finding.people.is_empty() { value } else { of_person(index, &value) }
+                    }));
+                }
+                let note = localize(finding.note_message());
+                vec![place(reader, finding.line), word(finding.outcome.word()), differing.join(", "), note]
+            };
         let urgent = self.outcomes().filter(|(outcome, ..)| outcome.needs_attention());
         let rows = urgent.flat_map(|(_, _, kept)| kept.iter().take(most)).map(row).collect();
         let header =

@@ -12,7 +12,7 @@ use super::case::{Case, Step};
 use super::finding::{Finding, Outcome};
 use super::namesakes::Searches;
 use super::registry::Registry;
-use super::repeats::Repeats;
+use super::repeats::{Kind, Repeats};
 use crate::import::{Reader, Row};
 use crate::messages::with_field;
 
@@ -45,13 +45,10 @@ impl Verifier {
         let (mut cases, mut findings) = (Vec::with_capacity(rows.len()), Vec::with_capacity(rows.len()));
         for row in rows {
             match self.reader.read(&row) {
-                Ok(reading) => cases.push(Case::new(
-                    &row,
-                    reading,
-                    self.repeats.of(row.line()),
-                    &self.access,
-                    is_careful,
-                )),
+                Ok(readings) => cases.extend(readings.into_iter().map(|reading| {
+                    let repeats = self.repeats.of(row.line(), reading.index);
+                    Case::new(&row, reading, repeats, &self.access, is_careful)
+                })),
                 Err(reject) => {
                     let note = with_field(&reject.field, reject.message());
                     findings.push(Finding::without_verdicts(row.line(), Outcome::Unreadable, Some(note)));
@@ -79,9 +76,32 @@ impl Verifier {
         for (at, result) in self.ask(questions).await? {
             cases[at].finding.token = result.resolution.unwrap_or_default().token;
         }
-        findings.extend(cases.into_iter().map(|case| case.conclude(&self.reader)));
+        let mut cases = cases.into_iter().peekable();
+        while let Some(first) = cases.next() {
+            let line = first.finding.line;
+            let others = std::iter::from_fn(|| cases.next_if(|case| case.finding.line == line));
+            findings.push(self.conclude(line, std::iter::once(first).chain(others).collect()));
+        }
         findings.sort_by_key(|finding| finding.line);
         Ok(findings)
+    }
+
+    /// The finding for a row, from the cases of its people.
+    fn conclude(&self, line: u64, cases: Vec<Case<'_>>) -> Finding {
+        let is_repeated =
+            cases.iter().all(|case| case.repeats.iter().any(|repeat| repeat.kind == Kind::SamePerson));
+        let mut people =
+            cases.into_iter().map(|case| (case.reading.index, case.conclude(&self.reader, is_repeated)));
+        if self.reader.people(line) == 1
+            && let Some((_, only)) = people.next()
+        {
+            return only;
+        }
+        let columns = self.reader.layout().sheets[self.reader.locate(line).0].people();
+        let label = |index| {
+            columns.iter().find(|column| column.person == index).map_or("", |column| column.column.as_str())
+        };
+        Finding::of_people(line, people.collect(), label)
     }
 
     /// Verifies subjects, and returns each result with the label of its subject.

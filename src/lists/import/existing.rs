@@ -65,7 +65,7 @@ pub fn differences(held: &Person, stated: &Person) -> Vec<Difference> {
                 union_of(&before, value)
             }
             // ALIVE is the default of a record without a status.
-            "physical_status" if before.is_null() => continue,
+            "physical_status" if before.is_null() && value["kind"] == "alive" => continue,
             _ => more_precise(field, &before, value),
         };
         if after != before {
@@ -346,6 +346,15 @@ mod tests {
         let list =
             person(json!({"personal_id": "079191001512", "birth_date": "1991-09-02", "gender": "female"}));
         assert_eq!(differences(&held(), &list), []);
+    }
+
+    #[test]
+    fn death_differs_from_a_record_without_a_status() {
+        let stated = |kind: &str| person(json!({"physical_status": {"kind": kind}}));
+        assert_eq!(
+            ["alive", "deceased"].map(|kind| differences(&Person::default(), &stated(kind)).len()),
+            [0, 1]
+        );
     }
 
     #[test]

@@ -34,9 +34,8 @@ pub fn csv(text: &[u8]) {
     header.roles = Roles::of_titles(&header.titles);
     let body = || Body::of(Lines::of(text.to_vec()), Csv::new(b','), &header);
     let Ok(survey) = body().and_then(|mut body| Survey::of(&mut body, &header, false)) else { return };
-    let titles = survey.titles(&header);
-    let inferred =
-        Draft::new(&recognition::infer(&titles, &survey, Purpose::Check, &Corrections::new())).text();
+    let slots = survey.slots(&header, |_, values| values.is_stacked());
+    let inferred = Draft::new(&recognition::infer(slots, Purpose::Check, &Corrections::new())).text();
     for mapping in [EXAMPLE.to_owned(), inferred] {
         let mut mapping = Mapping::parse("mapping".to_owned(), mapping).expect("the mapping is valid");
         let bound =

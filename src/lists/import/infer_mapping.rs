@@ -10,17 +10,18 @@ use dancu_ui::language::{localize, tr};
 use dancu_ui::output::table;
 use serde_json::{Value, json};
 
-use super::Job;
 use super::layout::{SheetLayout, Understood};
-use super::open::Input;
+use super::open::{Input, Purpose};
 use super::tally::beside;
+use super::{Job, answers};
 use crate::m;
 
-/// Uses the mapping file next to the table or, if there is none, generates one from the column headers.
+/// Uses the mapping file next to the table or, if there is none, generates one from the column headers. With `may_ask`,
+/// a user at a terminal is asked about the columns that are in doubt.
 ///
 /// # Errors
 /// If the file cannot be read or has no well-known column headers, or the mapping cannot be written.
-pub fn infer_mapping(job: &mut Job) -> Result<(Value, String), Failure> {
+pub fn infer_mapping(job: &mut Job, may_ask: bool) -> Result<(Value, String), Failure> {
     if job.file == Path::new("-") {
         return Ok((Value::Null, String::new()));
     }
@@ -35,7 +36,8 @@ pub fn infer_mapping(job: &mut Job) -> Result<(Value, String), Failure> {
             localize(m::InferredExistingFile { mapping: &shown, command: next }),
         ));
     }
-    let guess = file.guess()?;
+    let guess =
+        answers::resolve(Purpose::Import, may_ask, |answers| file.guess(answers), |guess| &guess.layout)?;
     if let Err(error) = std::fs::write(&path, &guess.text) {
         // The table may be on a read-only share, for example.
         path = elsewhere(&path, &guess.text).map_err(|_| file_failure("write", &path, &error))?;
@@ -56,9 +58,10 @@ fn described(sheet: &SheetLayout) -> String {
         return localize(m::InferredSkippedSheet { sheet: name, cause: why.text() });
     }
     let row = |column: &Understood| {
-        let field = match column.why {
-            Some(cause) => localize(m::InferredNotImportedBecause { cause }),
-            None => column.field.clone(),
+        let field = match (column.doubt, column.why) {
+            (Some(why), _) => localize(m::AccountUndecided { why }),
+            (None, Some(cause)) => localize(m::InferredNotImportedBecause { cause }),
+            (None, None) => column.field.clone(),
         };
         vec![column.column.clone(), field, column.written.clone()]
     };
@@ -99,7 +102,7 @@ mod tests {
             symlink(folder.path().join("missing/file"), folder.path().join(name)).unwrap();
         }
         let mut job = Job { file, mapping: None, chunk: 500, name: None, rejects: None };
-        let (_, shown) = infer_mapping(&mut job).unwrap();
+        let (_, shown) = infer_mapping(&mut job, false).unwrap();
         let mapping = job.mapping.clone().unwrap();
         assert!(
             !mapping.starts_with(folder.path()) && shown.contains(&mapping.display().to_string()),
@@ -124,7 +127,7 @@ mod tests {
         let text = "Họ và tên,Ngày sinh,Giới tính\nLê Văn An,29/02/1991,Nam\nLê Văn Ba,28/02/1991,Nam\n";
         std::fs::write(&file, text).unwrap();
         let mut job = Job { file, mapping: None, chunk: 500, name: None, rejects: None };
-        let (_, columns) = infer_mapping(&mut job).unwrap();
+        let (_, columns) = infer_mapping(&mut job, false).unwrap();
         assert!(columns.contains("MASKED AS (9: A DIGIT)") && columns.contains("99/99/9999"), "{columns}");
         let causes = super::super::check(&job).unwrap().1.causes();
         assert!(causes.contains("masked as 99/99/9999, where 9 is any digit"), "{causes}");

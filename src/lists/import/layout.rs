@@ -1,5 +1,6 @@
 //! The account of how a file is read: each sheet, and each column with its meaning or the reason why it is not used.
 
+use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
 use dancu_ui::language::Text;
@@ -21,6 +22,21 @@ pub struct Layout {
     pub format: FileFormat,
     /// Every sheet in the order of the workbook. A text file has one without a name, and JSON has none.
     pub sheets: Vec<SheetLayout>,
+}
+
+impl Layout {
+    /// The columns about which the user must decide. A header that several sheets share appears once.
+    pub fn undecided(&self) -> Vec<&Understood> {
+        let mut names = HashSet::new();
+        let columns = self.sheets.iter().flat_map(|sheet| &sheet.columns);
+        columns.filter(|column| column.doubt.is_some() && names.insert(&column.column)).collect()
+    }
+
+    /// The first column of each person in the sheet that has a column with this name.
+    pub fn people_beside(&self, column: &str) -> Vec<&Understood> {
+        let sheet = self.sheets.iter().find(|sheet| sheet.columns.iter().any(|it| it.column == column));
+        sheet.map(SheetLayout::people).unwrap_or_default()
+    }
 }
 
 /// The format of a file of people.
@@ -88,6 +104,18 @@ impl SheetLayout {
             struck_out_rows: 0,
             left_out: 0,
         }
+    }
+
+    /// For each person of a row, the column that stands for the person: the name, if there is one.
+    pub fn people(&self) -> Vec<&Understood> {
+        let mut used: Vec<&Understood> = self
+            .columns
+            .iter()
+            .filter(|it| !it.field.is_empty() && !it.field.starts_with("relations"))
+            .collect();
+        used.sort_by_key(|column| (column.person, !column.field.starts_with("birth_name")));
+        used.dedup_by_key(|column| column.person);
+        used
     }
 
     /// Why the sheet is not read, if it may hold people and the user did not exclude it.
@@ -166,6 +194,9 @@ pub struct Understood {
     pub column: String,
     /// Its position, from 0.
     pub position: usize,
+    /// The index of its person among those of a row.
+    #[serde(skip)]
+    pub person: usize,
     /// The fields as a mapping names them, separated by commas; empty if the column is not used.
     pub field: String,
     /// The top-level fields of a person that the column can fill. The number of a document is `credentials.` and its type.
@@ -175,6 +206,9 @@ pub struct Understood {
     /// Why the column is not used.
     #[serde(skip_serializing_if = "Option::is_none", serialize_with = "in_english")]
     pub why: Option<Text>,
+    /// Why the user must decide about the column.
+    #[serde(skip_serializing_if = "Option::is_none", serialize_with = "in_english")]
+    pub doubt: Option<Text>,
     /// The number of people who have a value in it.
     pub filled: u64,
     /// Whether the sheet hides it. It is read all the same.

@@ -3,8 +3,9 @@
 //! The conversion is the same as for an import. Whenever it fails, the cell at fault is noted and left out, and the conversion
 //! starts again.
 
-use dancu_domain::matching::full_name;
+use dancu_domain::matching::{STATELESS, UNDETERMINED_NATIONALITY, full_name};
 use dancu_domain::{identifier, text};
+use dancu_messages::api;
 use dancu_proto::error::{reject, text_of};
 use dancu_proto::registry::{CredentialType, ErrorReason, Person, Rejection};
 use dancu_ui::json;
@@ -17,15 +18,23 @@ use super::reading::cell::Cell;
 use super::reading::marks::Mark;
 use super::recognition::evidence::without_honorific;
 use super::row::{Origin, Reader, Reject, Row, plausible};
+use super::values::words::country;
 use crate::m;
 use crate::messages::message_of;
 
 /// The targets whose columns are independent of each other. The columns of any other target are parts of one value.
 const LISTS: [&str; 4] = ["credentials", "relations", "extensions", "personal_id"];
 
-/// What a row says.
+/// A cell with fewer digits than this does not state a number.
+pub const MIN_DIGITS: usize = 8;
+
+/// What a row says about one person.
 #[derive(Default)]
 pub struct Reading {
+    /// The index of the person among those of the row.
+    pub index: usize,
+    /// Whether this is a further person for whom the table has no column of names.
+    pub is_unnamed: bool,
     /// The person from the valid cells. The registry's rules are not applied to the personal id.
     pub person: Person,
     /// The token that identifies the person.
@@ -84,24 +93,41 @@ fn note(mapping: &Mapping, entry: Option<usize>, kind: NoteKind, message: Messag
 }
 
 impl Reader {
-    /// Reads the valid cells of a row.
+    /// Reads the valid cells of a row: its first person, and each further one whose cells are not empty.
     ///
     /// # Errors
     /// If the line is malformed, or is an invalid JSON object.
-    pub fn read(&self, row: &Row) -> Result<Reading, Box<Reject>> {
+    pub fn read(&self, row: &Row) -> Result<Vec<Reading>, Box<Reject>> {
+        // An empty cell can state a gender.
+        let is_present = |it: &Reading| {
+            it.index == 0
+                || !it.bad_cells.is_empty()
+                || it.sources.iter().any(|(target, _)| target != "gender")
+        };
+        let all = (0..self.people(row.line())).map(|index| self.read_person(row, index));
+        all.filter(|reading| reading.as_ref().map_or(true, is_present)).collect()
+    }
+
+    /// The number of people for whom the row at a table-wide line has columns.
+    pub fn people(&self, line: u64) -> usize {
+        self.sheet(line).map_or(1, |sheet| sheet.mapping.people())
+    }
+
+    fn read_person(&self, row: &Row, index: usize) -> Result<Reading, Box<Reject>> {
         let refuse = |why: Rejection| Box::new(self.reject(&Origin::of_line(row.line()), why));
         let (Some(cells), Some(sheet)) =
             (row.cells().map_err(|why| refuse(why.clone()))?, self.sheet(row.line()))
         else {
             return self.read_object(row);
         };
-        let mut reading =
-            self.read_cells(&sheet.mapping, cells, Vec::new()).map_err(|fault| refuse(fault.rejection))?;
+        let mut reading = self
+            .read_cells(&sheet.mapping, cells, index, Vec::new())
+            .map_err(|fault| refuse(fault.rejection))?;
         if let Some(why) = self.raggedness(sheet, cells) {
             reading =
                 self.read_ragged(sheet, cells, reading, why).map_err(|fault| refuse(fault.rejection))?;
         }
-        reading.remarks.extend(self.mark(row.line()).map(|mark| match mark {
+        reading.remarks.extend(self.mark(row.line()).filter(|_| index == 0).map(|mark| match mark {
             Mark::Hidden => note(&sheet.mapping, None, NoteKind::HiddenRow, m::LAYOUT_ROW_HIDDEN.into()),
             Mark::StruckOut => {
                 note(&sheet.mapping, None, NoteKind::StruckOutRow, m::LAYOUT_ROW_STRUCK_OUT.into())
@@ -129,15 +155,18 @@ impl Reader {
         &self,
         mapping: &Mapping,
         cells: &[Cell],
+        index: usize,
         mut excluded: Vec<usize>,
     ) -> Result<Reading, Box<Fault>> {
         let mut bad_cells = Vec::new();
         loop {
-            let mut trace = Trace { excluded: excluded.clone(), ..Trace::default() };
+            let mut trace = Trace { person: index, excluded: excluded.clone(), ..Trace::default() };
             let read = mapping.person(cells, &mut trace).and_then(|(mut person, absent)| {
                 json::normalise(&mut person);
-                let checked = plausible(&person, &self.today).and_then(|()| check_name(&person));
-                checked.map(|()| person).map_err(|why| mapping.fault(why, &absent).into())
+                let checked = plausible(&person, &self.today)
+                    .and_then(|()| check_name(&person))
+                    .and_then(|()| check_codes(&person));
+                checked.map(|()| person).map_err(|why| mapping.fault(why, &absent, index).into())
             });
             let fault = match read {
                 Ok(person) => return Ok(Reading { bad_cells, ..reading(mapping, person, trace) }),
@@ -176,17 +205,17 @@ impl Reader {
         let is_moved = |position: usize, target: &str| {
             position >= first || (position + 1 == first && target == "birth_name")
         };
+        let entries = || mapping.entries().enumerate().filter(|(_, it)| it.person == reading.index);
         let moved: Vec<&str> =
-            mapping.entries().filter(|it| is_moved(it.position, it.target)).map(|it| it.target).collect();
+            entries().filter(|(_, it)| is_moved(it.position, it.target)).map(|(_, it)| it.target).collect();
         let is_spoiled = |position: usize, target: &str| {
             is_moved(position, target) || (moved.contains(&target) && !LISTS.contains(&target))
         };
-        let entries = mapping.entries().enumerate();
         let excluded: Vec<usize> =
-            entries.filter(|(_, it)| is_spoiled(it.position, it.target)).map(|it| it.0).collect();
+            entries().filter(|(_, it)| is_spoiled(it.position, it.target)).map(|it| it.0).collect();
         let notes =
             excluded.iter().map(|at| note(mapping, Some(*at), NoteKind::Unreadable, why.clone())).collect();
-        Ok(Reading { bad_cells: notes, ..self.read_cells(mapping, cells, excluded)? })
+        Ok(Reading { bad_cells: notes, ..self.read_cells(mapping, cells, reading.index, excluded)? })
     }
 }
 
@@ -197,6 +226,22 @@ fn check_name(person: &Person) -> Result<(), Rejection> {
         if let (false, Err(why)) = (text.is_empty(), text::check_name_characters(text)) {
             return Err(reject(ErrorReason::NameCharset, format!("birth_name.{part}"), text_of(why)));
         }
+    }
+    Ok(())
+}
+
+/// Checks that the personal id is a number and that each nationality is known. Any other text would differ from every record.
+fn check_codes(person: &Person) -> Result<(), Rejection> {
+    let is_known = |code: &String| {
+        country(code).is_some() || [STATELESS, UNDETERMINED_NATIONALITY].contains(&code.as_str())
+    };
+    if !person.personal_id.is_empty()
+        && person.personal_id.bytes().filter(u8::is_ascii_digit).count() < MIN_DIGITS
+    {
+        return Err(reject(ErrorReason::IdStructureInvalid, "personal_id", api::PERSONAL_ID_FORMAT));
+    }
+    if !person.nationalities.iter().all(is_known) {
+        return Err(reject(ErrorReason::FieldInvalid, "nationalities", m::VALUE_UNKNOWN_COUNTRY));
     }
     Ok(())
 }
@@ -239,5 +284,8 @@ fn reading(mapping: &Mapping, mut person: Person, trace: Trace<'_>) -> Reading {
         (name.family, name.middle) = (family.to_owned(), middle.to_owned());
         remarks.push(note(mapping, None, NoteKind::Other, m::REMARK_HONORIFIC.into()));
     }
-    Reading { person, token: trace.token, sources, bad_cells: Vec::new(), remarks }
+    let index = trace.person;
+    let is_unnamed =
+        index > 0 && !mapping.entries().any(|it| it.person == index && it.target == "birth_name");
+    Reading { index, is_unnamed, person, token: trace.token, sources, bad_cells: Vec::new(), remarks }
 }

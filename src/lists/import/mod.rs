@@ -8,6 +8,7 @@
 //! | `open` | detects the kind of a file |
 //! | `plan` | decides which sheets are read, each with its header and its mapping |
 //! | `recognition` | recognizes the columns and rows of a form, if no mapping lists them |
+//! | `answers` | asks the user about the columns that are in doubt, and saves the answers |
 //! | `layout` | accounts for every sheet and column |
 //! | `reading` | reads a file as rows of cells or as JSON objects |
 //! | `legacy` | converts text in encodings that predate Unicode |
@@ -35,7 +36,7 @@
 //!
 //! **Nothing is guessed.** The import examines the whole file to detect text in a legacy encoding, numbers that lost their
 //! leading zeros, and dates with the month first. It converts such values only if the mapping says so. Otherwise it reports an
-//! error that gives the cause and the remedy.
+//! error that gives the cause and the remedy. It does not start while a column is undecided.
 //!
 //! **An import is resumable.** Each import is identified by a hash of the file, the mapping and the chunk size. The registry
 //! applies each chunk of an import at most once, so a rerun after an interruption simply sends all chunks again. The registry
@@ -45,6 +46,7 @@
 //! **Text is normalized to NFC** before it is sent. Input files write Vietnamese in both composed (NFC) and decomposed (NFD)
 //! Unicode. The two are equivalent, but the registry accepts only NFC. The import reports how many people needed this conversion.
 
+pub mod answers;
 mod columns;
 mod existing;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -82,13 +84,15 @@ pub use self::layout::{
     FileFormat, Layout, RESULT_PREFIX, RESULT_SHEET, SheetLayout, Skipped, Understood, column_letter,
     without_advice,
 };
+pub(crate) use self::lenient::MIN_DIGITS;
 pub use self::lenient::{CellNote, NoteKind, Reading};
+pub use self::open::Purpose;
 pub use self::reading::archive::MAX_PACKED_BYTES as LARGEST_WORKBOOK;
 pub use self::reading::bytes::Encoding;
 pub(crate) use self::reading::bytes::open as open_text;
 pub(crate) use self::reading::csv::Quotes;
 pub(crate) use self::reading::lines::MAX_LINE;
-pub use self::recognition::{Corrections, fields_of_titles};
+pub use self::recognition::corrections::{CONFIRMED, Corrections, IGNORED};
 pub use self::row::{Origin, Reader, Reject, Row};
 use self::session::Import;
 pub use self::session::{compared, is_known};
@@ -221,9 +225,14 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let mut shown = String::new();
     let (name, tally) = if only_check {
         if job.mapping.is_none() {
-            (understood, shown) = infer_mapping(&mut job)?;
+            (understood, shown) = infer_mapping(&mut job, !output.is_json())?;
         }
-        check(&job)?
+        let checked = check(&job);
+        // If the draft has undecided columns, the user needs to see it.
+        if checked.is_err() && !shown.is_empty() {
+            output.remark(&shown)?;
+        }
+        checked?
     } else if existing == Policy::Keep {
         import(&connect.client()?, job, &interrupted()).await?
     } else {

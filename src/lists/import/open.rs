@@ -166,7 +166,7 @@ impl TableFile {
         let mut left_out = HashSet::new();
         for (place, Planned { mapping, header, survey, marks, .. }) in (0..).zip(&mut sheets) {
             if request.purpose == Purpose::Import {
-                mapping.without_token()?;
+                mapping.check_importable()?;
             }
             mapping.bind(header, survey, request.purpose)?;
             let marked = marks.iter().filter(|(_, mark)| mapping.left_out.contains(mark));
@@ -180,10 +180,9 @@ impl TableFile {
     ///
     /// # Errors
     /// If the table has no well-known column headers.
-    pub fn guess(&self) -> Result<Guess, Failure> {
+    pub fn guess(&self, corrections: &Corrections) -> Result<Guess, Failure> {
         let mapping = Mapping::parse(self.name.clone(), String::new())?;
-        let request =
-            Request { mapping: &mapping, purpose: Purpose::Import, corrections: &Corrections::new() };
+        let request = Request { mapping: &mapping, purpose: Purpose::Import, corrections };
         let (layout, sheets) = plan::plan(self, &request)?;
         let drafts: Vec<_> =
             sheets.iter().filter_map(|it| Some((it.header.by.sheet(), it.draft.as_ref()?))).collect();

@@ -11,8 +11,9 @@ use super::reading::cell::Cell;
 use super::reading::header::{self, FirstRows, Grid, Header, Title};
 use super::reading::marks::{Mark, Marks};
 use super::reading::sheet::{self, Sheet};
-use super::reading::survey::Survey;
+use super::reading::survey::{Column, Slot, Survey};
 use super::reading::table::Body;
+use super::recognition::corrections::assignment;
 use super::recognition::draft::Draft;
 use super::recognition::form::Roles;
 use super::recognition::{self, Corrections, evidence, meaning, strays};
@@ -42,8 +43,8 @@ pub struct Planned {
     pub draft: Option<Draft>,
     /// The marked rows that are people.
     pub marks: Marks,
-    /// Why each column has no field, if the columns were inferred.
-    reasons: Vec<Option<Text>>,
+    /// Why each column has no field, and why it is in doubt, if the columns were inferred.
+    reasons: Vec<(Option<Text>, Option<Text>)>,
     holds_people: bool,
 }
 
@@ -58,6 +59,7 @@ pub fn plan(file: &TableFile, request: &Request<'_>) -> Result<(Layout, Vec<Plan
         let header = header::find(&first, |titles| {
             if mapping.has_no_columns() { meaning::weight(titles) } else { mapping.known(titles) }
         });
+        let header = header.or_else(|| header::above_ids(&first).filter(|_| mapping.has_no_columns()));
         found.push(Found { first, mapping, header });
     }
     let format = match file.encoding() {
@@ -231,23 +233,21 @@ impl Planned {
         let is_inferred = mapping.has_no_columns();
         header.roles =
             if is_inferred { Roles::of_titles(&header.titles) } else { mapping.roles(&header.titles) };
-        let is_assigned = |name: &String| {
-            request
-                .corrections
-                .get(name)
-                .is_some_and(|field| recognition::fields_of_titles().any(|it| it == field))
-        };
+        let answers: Corrections =
+            mapping.answers.clone().into_iter().chain(request.corrections.clone()).collect();
+        let is_assigned =
+            |name: &String| answers.get(name).is_some_and(|answer| assignment(answer).is_some());
         let names = header::names(&header.titles);
         header.roles.keys.extend((0..names.len()).filter(|at| is_assigned(&names[*at])));
         let mut body = Body::open(file.path(), file.encoding(), &header)?;
         let survey = Survey::of(&mut body, &header, file.encoding().is_none())?;
         let (mut draft, mut reasons, mut holds_people) = (None, Vec::new(), true);
         if is_inferred {
-            let titles = survey.titles(&header);
-            let columns = recognition::infer(&titles, &survey, request.purpose, request.corrections);
+            let slots = survey.slots(&header, |_, values| values.is_stacked());
+            let columns = recognition::infer(slots, request.purpose, &answers);
             let is_wanted = mapping.sheets.iter().any(|sheet| sheet == header.by.sheet());
             holds_people = is_wanted || recognition::hold_people(&columns);
-            reasons = columns.iter().map(recognition::Column::why).collect();
+            reasons = columns.iter().map(|column| (column.why(), column.doubt)).collect();
             mapping.complete(&draft.insert(Draft::new(&columns)).text())?;
         }
         mapping.locate(&header, &survey)?;
@@ -269,30 +269,38 @@ impl Planned {
         (sheet.form_rows, sheet.form_lines) = (self.survey.form_rows, self.survey.form_lines.clone());
         sheet.missed_lines = std::mem::take(&mut self.survey.strays);
         (sheet.header, sheet.width) = (self.header.lines.clone(), self.survey.width);
-        let titles = self.survey.titles(&self.header);
-        for (position, (column, values)) in
-            header::names(&titles).into_iter().zip(&self.survey.columns).enumerate()
+        let is_split = |at, values: &Column| {
+            if self.draft.is_some() { values.is_stacked() } else { self.mapping.splits(at) }
+        };
+        for (index, Slot { name, position, line, title, values }) in
+            self.survey.slots(&self.header, is_split).into_iter().enumerate()
         {
-            let (field, targets) = self.mapping.meaning(position);
-            let stated = match &titles[position] {
-                title if title.is_result() => m::LAYOUT_COLUMN_RESULT,
-                title if title.parts.is_empty() => m::LAYOUT_COLUMN_UNTITLED,
-                _ => m::LAYOUT_COLUMN_IGNORED,
+            let (field, targets, person) = self.mapping.meaning(position, line);
+            let listed = self
+                .mapping
+                .undecided
+                .iter()
+                .any(|it| it.to_lowercase() == name.to_lowercase())
+                .then_some(m::DOUBT_LISTED);
+            let stated = match listed {
+                Some(why) => why,
+                None if title.is_result() => m::LAYOUT_COLUMN_RESULT,
+                None if title.parts.is_empty() => m::LAYOUT_COLUMN_UNTITLED,
+                None => m::LAYOUT_COLUMN_IGNORED,
             };
-            let why =
-                field.is_empty().then(|| self.reasons.get(position).copied().flatten().unwrap_or(stated));
-            if values.filled > 0 || !titles[position].parts.is_empty() {
-                let written = values.samples().next().map(form).unwrap_or_default();
-                let (filled, hidden) = (values.filled, hidden.iter().any(|range| range.contains(&position)));
+            let (why, doubt) = self.reasons.get(index).copied().unwrap_or((None, listed));
+            if values.filled > 0 || !title.parts.is_empty() {
                 sheet.columns.push(Understood {
-                    column,
+                    column: name,
                     position,
+                    person,
+                    why: field.is_empty().then(|| why.unwrap_or(stated)),
+                    doubt,
                     field,
                     targets,
-                    written,
-                    why,
-                    filled,
-                    hidden,
+                    written: values.samples().next().map(form).unwrap_or_default(),
+                    filled: values.filled,
+                    hidden: hidden.iter().any(|range| range.contains(&position)),
                 });
             }
         }

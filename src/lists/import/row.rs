@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 
+use dancu_domain::identifier::PersonalId;
 use dancu_domain::{credential, date};
 use dancu_proto::error::{reason_name, reject, text_of};
 use dancu_proto::registry::{ErrorReason, PartialDate, Person, Rejection};
@@ -289,7 +290,13 @@ impl Reader {
         let (person, row) = match (content, self.sheet(line)) {
             (Ok(Content::Cells(row)), Some(sheet)) => match self.raggedness(sheet, &row) {
                 Some(why) => (Err(broken(why)), Vec::new()),
-                None => (sheet.mapping.person(&row, &mut trace).map_err(|fault| fault.rejection), row),
+                None => {
+                    let read = sheet.mapping.person(&row, &mut trace).map_err(|fault| fault.rejection);
+                    (
+                        read.and_then(|(person, absent)| Ok((with_gender(person, &sheet.mapping)?, absent))),
+                        row,
+                    )
+                }
             },
             (Ok(Content::Object(object)), _) => {
                 let person = json::read(&object).and_then(|person| in_unicode(person, &mut is_plain));
@@ -338,6 +345,17 @@ impl Reader {
         let (sheet, line) = self.place(reject.line);
         Reject { line, sheet, written: written.unwrap_or_default(), ..reject }
     }
+}
+
+/// Takes the gender from the personal id, which encodes it, if the table has no column for it.
+fn with_gender(mut person: Person, mapping: &Mapping) -> Result<Person, Rejection> {
+    if person.gender == 0 && mapping.entries().all(|entry| entry.target != "gender") {
+        match PersonalId::parse(&person.personal_id) {
+            Ok(id) => person.set_gender(id.gender()),
+            Err(_) => return Err(reject(ErrorReason::FieldInvalid, "gender", m::ROW_NO_GENDER)),
+        }
+    }
+    Ok(person)
 }
 
 /// Replaces unusual spaces, as in tables. Rejects text in a legacy encoding and text with lost letters, which the rules

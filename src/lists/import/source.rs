@@ -15,6 +15,7 @@ use dancu_ui::failure::file_failure;
 use dancu_ui::language::localize;
 use prost::Message;
 
+use super::answers;
 use super::columns::Mapping;
 use super::layout::{FileFormat, Layout};
 use super::open::{Input, Opened, Purpose};
@@ -26,6 +27,7 @@ use super::recognition::Corrections;
 use super::row::{Origin, Read, Reader, Reject, Row};
 use super::unnumbered::Unnumbered;
 use crate::m;
+use crate::messages::invalid_file;
 
 /// The maximum size of a chunk: the registry accepts 1 MiB, which includes the rest of the message.
 pub(super) const MAX_CHUNK_BYTES: usize = 960 << 10;
@@ -35,7 +37,7 @@ const MAX_REJECTS: usize = 1000;
 
 /// The version of the parsing code, which is hashed into an import's name: another version may split a file into different
 /// chunks.
-const PARSER_VERSION: &[u8] = b"4";
+const PARSER_VERSION: &[u8] = b"5";
 
 /// An open input.
 pub struct Source {
@@ -77,7 +79,7 @@ impl Source {
     /// JSON.
     ///
     /// # Errors
-    /// When it cannot be opened, or the mapping is wrong or does not fit the file's header.
+    /// When it cannot be opened, or the mapping is wrong or does not fit the file's header, or a column is undecided.
     pub fn open(path: &Path, mapping: Option<Mapping>, chunk: usize) -> Result<Self, Failure> {
         match (Input::open(path, mapping.is_some())?, mapping) {
             (Input::Table(_), None) => {
@@ -120,6 +122,9 @@ impl Source {
                     mapping.map_or_else(|| Mapping::parse(path.display().to_string(), String::new()), Ok)?;
                 let (opened, layout, sheets) =
                     file.table(&Request { mapping: &mapping, purpose, corrections })?;
+                if let Some(columns) = answers::undecided(&layout).filter(|_| purpose == Purpose::Import) {
+                    return Err(invalid_file(path.display(), m::ImportUndecided { columns }));
+                }
                 (Rows::Table(Box::new(opened.rows()?)), Reader::new(layout, sheets), Some(opened))
             }
         };

@@ -29,6 +29,12 @@ compare-stopped = The list is not compared to its end.
 compare-results-kept = Their results are kept.
 compare-resume = Continue
 compare-correct = Change the meaning of a column
+compare-undecided = Say what these columns hold, or choose not to compare them: { $columns }
+compare-choose = (choose)
+compare-confirm = { $meaning } (as it is read now)
+compare-person = the person in column "{ $column }"
+compare-new-person = another person
+compare-remember = Remember my choices for lists with the same headers
 compare-suspended = The comparison was stopped to protect your agency. Check the list before you continue.
 compare-keep-going = The list is correct: continue anyway
 

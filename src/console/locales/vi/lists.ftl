@@ -29,6 +29,12 @@ compare-stopped = Danh sách chưa được đối chiếu hết.
 compare-results-kept = Kết quả của họ được giữ lại.
 compare-resume = Tiếp tục
 compare-correct = Đổi ý nghĩa của một cột
+compare-undecided = Hãy cho biết các cột sau ghi gì, hoặc chọn không đối chiếu: { $columns }
+compare-choose = (hãy chọn)
+compare-confirm = { $meaning } (như đang đọc)
+compare-person = người ở cột "{ $column }"
+compare-new-person = một người khác
+compare-remember = Nhớ lựa chọn của tôi cho những danh sách có cùng tên cột
 compare-suspended = Việc đối chiếu đã dừng để bảo vệ cơ quan bạn. Hãy xem lại danh sách trước khi tiếp tục.
 compare-keep-going = Danh sách đúng: vẫn tiếp tục
 

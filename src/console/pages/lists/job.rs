@@ -3,7 +3,7 @@
 //!
 //! A job is in one of five states:
 //!
-//! * Open: the list has been uploaded, and the clerk is reviewing its columns.
+//! * Open: the list has been uploaded, and the clerk is reviewing its columns. The job returns here while a column is undecided.
 //! * Running: the comparison is in progress. If no node is available, the job retries for a few minutes.
 //! * Stopped: the comparison ended early, for example because the retries failed. The clerk can resume it.
 //! * Suspended: so many rows mismatch that the list was probably misread. The clerk decides whether to continue.
@@ -16,13 +16,14 @@ use std::collections::HashSet;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use dancu_client::Client;
 use dancu_lists::check::{Check, Ending, Finding, Format, List, Progress, Section, Summary};
-use dancu_lists::import::{self, Corrections, Row, Understood};
+use dancu_lists::import::answers::SavedAnswers;
+use dancu_lists::import::{self, Corrections, Layout, Purpose, Row, Understood};
 use dancu_proto::registry::{Person, ReadOptions};
 use dancu_ui::Failure;
 use dancu_ui::language::{self, Language};
@@ -64,15 +65,17 @@ pub struct Job {
     directory: TempDir,
     list: PathBuf,
     copy: PathBuf,
-    /// The list's own columns, as inferred from their headers; empty for JSON. A header that several sheets share appears once.
-    pub columns: Vec<Understood>,
+    /// The sheets and columns, with the clerk's corrections so far.
+    layout: Mutex<Arc<Layout>>,
     /// How the list is read. Once the comparison has started, this also says what the agency may compare, and which rows share
     /// a number.
     account: Mutex<Account>,
     /// Whether the clerk chose to continue a suspended comparison.
     keeps_going: AtomicBool,
-    /// The clerk's corrections to the columns, fixed at the first attempt.
-    corrections: OnceLock<Corrections>,
+    /// The clerk's corrections to the columns, including those that were saved for these headers.
+    corrections: Mutex<Corrections>,
+    /// Whether the clerk chose to save the corrections.
+    pub remembers: AtomicBool,
     /// The size of the list in bytes.
     pub length: u64,
     state: Mutex<State>,
@@ -123,7 +126,7 @@ pub struct FlaggedRow {
     pub finding: Finding,
     /// The row's sheet (empty if there is only one) and line number.
     pub place: (String, u64),
-    /// The person as given in the list; `None` if the row cannot be parsed.
+    /// The person who has the row's outcome, as given in the list; `None` if the row cannot be parsed.
     pub person: Option<Person>,
     /// The cells that the copy highlights, each with its column's header; empty for JSON.
     pub marked: Vec<(String, String)>,
@@ -131,11 +134,16 @@ pub struct FlaggedRow {
 
 impl FlaggedRow {
     fn new(finding: Finding, row: Option<Row>, reader: &import::Reader) -> Self {
-        let person = row.as_ref().and_then(|row| reader.read(row).ok()).map(|reading| reading.person);
+        let worst =
+            finding.each().find(|(_, person)| person.outcome == finding.outcome).map(|(index, _)| index);
+        let mut readings = row.as_ref().and_then(|row| reader.read(row).ok()).into_iter().flatten();
+        let person = readings.find(|reading| Some(reading.index) == worst).map(|reading| reading.person);
         let texts = row.as_ref().map(Row::texts).unwrap_or_default();
         let sheet = reader.layout().sheets.get(reader.locate(finding.line).0);
-        let columns = sheet.into_iter().flat_map(|sheet| &sheet.columns);
-        let marked = columns.filter(|column| finding.marked.contains(&column.position));
+        let (columns, mut positions) = (sheet.into_iter().flat_map(|sheet| &sheet.columns), HashSet::new());
+        // The lines of one cell are columns with the same position.
+        let marked = columns
+            .filter(|column| finding.marked.contains(&column.position) && positions.insert(column.position));
         let marked =
             marked.filter_map(|column| Some((column.column.clone(), texts.get(column.position)?.clone())));
         Self { marked: marked.collect(), place: reader.place(finding.line), finding, person }
@@ -157,17 +165,18 @@ impl Job {
     /// Why the list cannot be compared, in the user's language.
     pub async fn open(directory: TempDir, list: PathBuf, reader: Reader) -> Result<Self, String> {
         let read = move || {
-            let opened = reader
-                .write(|| List::open(&list, None).map_err(|why| user_message(&why, directory.path())))?;
+            let (opened, corrections) =
+                reader.write(|| open(&list).map_err(|why| user_message(&why, directory.path())))?;
             Ok(Self {
                 copy: Format::of_list(&opened).beside(&list),
                 directory,
                 list,
                 length: opened.source.length().unwrap_or_default(),
-                columns: own_columns(&opened),
+                layout: Mutex::new(Arc::new(opened.source.layout().clone())),
                 account: Mutex::new(Account::new(|| opened.account())),
                 keeps_going: AtomicBool::new(false),
-                corrections: OnceLock::new(),
+                corrections: Mutex::new(corrections),
+                remembers: AtomicBool::new(false),
                 state: Mutex::new(State::Open),
                 ended: CancellationToken::new(),
             })
@@ -178,6 +187,11 @@ impl Job {
     /// The list's file name.
     pub fn name(&self) -> String {
         self.list.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// The sheets and columns.
+    pub fn layout(&self) -> Arc<Layout> {
+        self.layout.lock().clone()
     }
 
     /// The path of the copy with the results.
@@ -205,7 +219,7 @@ impl Job {
     }
 
     /// Starts or resumes the comparison, unless it is running or done. The results and corrections of an earlier attempt are
-    /// kept. A suspended comparison continues only with `keep_going`.
+    /// kept. The comparison does not begin while a column is undecided. A suspended comparison continues only with `keep_going`.
     pub fn start(
         self: Arc<Self>,
         client: Client,
@@ -213,9 +227,11 @@ impl Job {
         corrections: Corrections,
         keep_going: bool,
     ) {
-        self.corrections.get_or_init(|| corrections);
         let starts = self.set(|state| match state {
-            State::Open => Some(State::Running(Progress::default(), None)),
+            State::Open => {
+                self.corrections.lock().extend(corrections);
+                Some(State::Running(Progress::default(), None))
+            }
             State::Stopped(progress, _) => Some(State::Running(*progress, None)),
             State::Suspended(progress, _) if keep_going => {
                 self.keeps_going.store(true, Ordering::Relaxed);
@@ -262,9 +278,18 @@ impl Job {
 
     /// Compares the remaining rows, and returns the state that follows.
     async fn attempt(&self, client: Client) -> Result<State, Failure> {
-        let list = List::corrected(&self.list, None, self.corrections.get_or_init(Corrections::new))?;
+        let corrections = self.corrections.lock().clone();
+        let list = List::corrected(&self.list, None, &corrections)?;
         let reader = list.source.reader();
         *self.account.lock() = Account::new(|| list.account());
+        *self.layout.lock() = Arc::new(reader.layout().clone());
+        if !reader.layout().undecided().is_empty() {
+            return Ok(State::Open);
+        }
+        // If saving fails, the clerk sees why, and can continue without it.
+        if self.remembers.swap(false, Ordering::Relaxed) {
+            SavedAnswers::of_user(Purpose::Check).save(reader.layout(), &corrections)?;
+        }
         let check = Check::prepare(list, &self.copy, client, ReadOptions::default()).await?;
         *self.account.lock() = Account::new(|| check.preview());
         let mut reached = Progress::default();
@@ -303,11 +328,22 @@ impl Job {
     }
 }
 
-/// The columns whose meaning the clerk can correct. A correction applies to all columns with the same header.
-fn own_columns(list: &List) -> Vec<Understood> {
-    let mut titles = HashSet::new();
-    let columns = list.source.layout().sheets.iter().flat_map(|sheet| &sheet.columns);
-    columns.filter(|column| !column.is_result() && titles.insert(&column.column)).cloned().collect()
+/// Opens a list with the corrections that were saved for its headers.
+fn open(path: &Path) -> Result<(List, Corrections), Failure> {
+    let list = List::open(path, None)?;
+    let (saved, _) = SavedAnswers::of_user(Purpose::Check).load(list.source.layout())?;
+    Ok((if saved.is_empty() { list } else { List::corrected(path, None, &saved)? }, saved))
+}
+
+/// The columns whose meaning the clerk can correct; none for JSON. A correction applies to all columns with the same header, so a
+/// header appears once, as undecided if it is so in any sheet.
+pub fn own_columns(layout: &Layout) -> Vec<&Understood> {
+    let (mut titles, undecided) = (HashSet::new(), layout.undecided());
+    let columns = layout.sheets.iter().flat_map(|sheet| &sheet.columns);
+    let columns = columns.filter(|column| !column.is_result() && titles.insert(&column.column));
+    columns
+        .map(|column| undecided.iter().copied().find(|it| it.column == column.column).unwrap_or(column))
+        .collect()
 }
 
 /// Strips the temporary directory from a failure, so that the list has the name that the clerk knows.

@@ -15,6 +15,7 @@ mod upload;
 mod view;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use axum::Router;
 use axum::body::Body;
@@ -92,7 +93,8 @@ async fn read(reader: &Reader, request: Request) -> Result<Job, String> {
 async fn compare(State(console): State<Arc<Console>>, reader: Reader, entries: FormData) -> Redirect {
     let context = console.last_officer.context(&entries, &console.client);
     if let Some(job) = console.list_job.job() {
-        let corrections = view::corrections(&job.columns, &entries);
+        let corrections = view::corrections(&job.layout(), &entries);
+        job.remembers.store(entries.has(view::REMEMBER), Ordering::Relaxed);
         job.start(context.client(&console.client), reader, corrections, entries.has(view::KEEP_GOING));
     }
     start().await

@@ -1,14 +1,17 @@
 //! Renders the steps of comparing an uploaded list of people with the registry: the upload form, the review of the list's
 //! columns, the progress and the results. Strings from the list are always HTML-escaped.
 
-use dancu_lists::check::{Cell, Progress, Section, Summary, is_compared, is_compared_field, name};
-use dancu_lists::import::{Corrections, Understood, fields_of_titles};
+use std::sync::atomic::Ordering;
+
+use dancu_lists::check::{Cell, Progress, Section, Summary, Use, is_compared, is_compared_field, name};
+use dancu_lists::import::answers::{NEW_PERSON, field_label, offered_fields};
+use dancu_lists::import::{CONFIRMED, Corrections, IGNORED, Layout, Understood};
 use dancu_ui::language::{Text, localize, tr};
 use dancu_ui::output::{binary, grouped};
 use dancu_ui::words;
 use maud::{Markup, html};
 
-use super::job::{Comparison, FlaggedRow, Job, State};
+use super::job::{Comparison, FlaggedRow, Job, State, own_columns};
 use super::{COMPARE, COPY, END, TAB, upload};
 use crate::frame::Content;
 use crate::m;
@@ -68,8 +71,8 @@ fn end(label: Text) -> Markup {
 /// The name of the form field that selects a column's meaning. It occurs once per column, in column order.
 const COLUMN: &str = "column";
 
-/// The option value that excludes a column.
-const NOTHING: &str = "nothing";
+/// The name of the form field with which the clerk saves the corrections.
+pub const REMEMBER: &str = "remember";
 
 /// The name of the form field with which the clerk continues a suspended comparison.
 pub const KEEP_GOING: &str = "keep_going";
@@ -77,12 +80,19 @@ pub const KEEP_GOING: &str = "keep_going";
 /// Renders the sections of a report. A section without rows is a sentence.
 fn sections(sections: &[Section]) -> Markup {
     html! {
-        @for Section { heading, header, rows } in sections {
+        @for Section { heading, header, rows, uses } in sections {
             @if rows.is_empty() {
                 p { (heading) }
             } @else {
                 @let header = html! { @for name in header { th scope="col" { (name) } } };
-                @let rows = html! { @for row in rows { tr { @for cell in row { td { (cell) } } } } };
+                @let rows = html! { @for (at, row) in rows.iter().enumerate() { tr { @for cell in row {
+                    @match uses.get(at) {
+                        Some(Use::Compared) => td { strong { (cell) } },
+                        Some(Use::Undecided) => td.warning { strong { (cell) } },
+                        Some(_) => td.quiet { (cell) },
+                        None => td { (cell) },
+                    }
+                } } } };
                 section.card { (captioned(heading, "words", header, rows)) }
             }
         }
@@ -90,15 +100,28 @@ fn sections(sections: &[Section]) -> Markup {
 }
 
 fn review(job: &Job, context: &Context) -> Markup {
+    let layout = job.layout();
+    let columns = own_columns(&layout);
+    let undecided: Vec<&str> = layout.undecided().into_iter().map(|column| column.column.as_str()).collect();
     html! {
+        @if !undecided.is_empty() {
+            p.finding.warning role="status" { a href="#columns" { (localize(m::CompareUndecided { columns: undecided.join("; ") })) } }
+        }
         (job.with_account(sections))
         form.card method="post" action=(COMPARE) {
-            @if !job.columns.is_empty() {
-                details {
+            @if !columns.is_empty() {
+                details #columns open[!undecided.is_empty()] {
                     summary { (tr(m::COMPARE_CORRECT)) }
                     (captioned(tr(m::COMPARE_COLUMNS), "words", headings("", &[m::COMPARE_COLUMN, m::COMPARE_MEANING]), html! {
-                        @for column in &job.columns { tr { th scope="row" { (column.column) } td { (choice(column)) } } }
+                        @for column in &columns { tr {
+                            th scope="row" { (column.column) @if let Some(why) = column.doubt { div.warning.small { (tr(why)) } } }
+                            td { (choice(&layout, column)) }
+                        } }
                     }))
+                    label.choice {
+                        input type="checkbox" name=(REMEMBER) value="1" checked[job.remembers.load(Ordering::Relaxed)];
+                        " " (tr(m::COMPARE_REMEMBER))
+                    }
                 }
             }
             div.fields { (context.fields(false, &[])) }
@@ -109,37 +132,36 @@ fn review(job: &Job, context: &Context) -> Markup {
     }
 }
 
-/// A drop-down list with the meaning inferred from the column header, and all other possible meanings.
-fn choice(column: &Understood) -> Markup {
-    // The field of a document number does not say which type of document it is for.
-    let fields = fields_of_titles().filter(|field| !field.starts_with("credentials"));
-    let fields = fields.filter(|field| is_compared_field(field) && *field != column.field);
-    let meaning = meaning(column);
+/// A drop-down list with the present meaning of a column, and all possible meanings for each person of a row.
+fn choice(layout: &Layout, column: &Understood) -> Markup {
+    let (meaning, is_undecided) = (meaning(column), column.doubt.is_some());
+    let people = layout.people_beside(&column.column).into_iter().map(|it| {
+        let whose = if it.person == 0 { String::new() } else { format!("@{}", it.column) };
+        (localize(m::ComparePerson { column: &it.column }), whose)
+    });
+    let people: Vec<_> =
+        people.chain([(localize(m::COMPARE_NEW_PERSON), format!("@{NEW_PERSON}"))]).collect();
     html! {
-        select name=(COLUMN) aria-label=(column.column) {
-            option value="" selected { (meaning.as_deref().unwrap_or(tr(m::COMPARE_COLUMN_IGNORED))) }
-            @for field in fields { option value=(field) { (label(field)) } }
-            @if meaning.is_some() { option value=(NOTHING) { (tr(m::COMPARE_COLUMN_IGNORED)) } }
+        select name=(COLUMN) aria-label=(column.column) required[is_undecided] {
+            @if is_undecided {
+                option value="" selected { (tr(m::COMPARE_CHOOSE)) }
+                @if let Some(meaning) = &meaning { option value=(CONFIRMED) { (localize(m::CompareConfirm { meaning })) } }
+            } @else {
+                option value="" selected { (meaning.as_deref().unwrap_or(tr(m::COMPARE_COLUMN_IGNORED))) }
+            }
+            @if meaning.is_some() || is_undecided { option value=(IGNORED) { (tr(m::COMPARE_COLUMN_IGNORED)) } }
+            @for (person, whose) in &people {
+                optgroup label=(person) { @for field in offered_fields() { option value={ (field) (whose) } { (field_label(field)) } } }
+            }
         }
     }
 }
 
 /// The columns whose meaning the clerk changed.
-pub fn corrections(columns: &[Understood], entries: &FormData) -> Corrections {
-    let changed = columns.iter().zip(entries.all(COLUMN)).filter(|(_, field)| !field.is_empty());
-    changed.map(|(column, field)| (column.column.clone(), field.to_owned())).collect()
-}
-
-/// The label of a field, including the part if the field can be split over several columns. A document has the name of its type.
-fn label(field: &str) -> String {
-    let (field, part) = field.split_once('.').unwrap_or((field, ""));
-    let parts: Vec<String> = part.split("_and_").map(words::name).collect();
-    let name = words::name(field.split('[').next().unwrap_or_default());
-    match part {
-        "" | "detail" => name,
-        _ if field == "credentials" => parts.join(", "),
-        _ => format!("{name} ({})", parts.join(", ")),
-    }
+pub fn corrections(layout: &Layout, entries: &FormData) -> Corrections {
+    let changed =
+        own_columns(layout).into_iter().zip(entries.all(COLUMN)).filter(|(_, answer)| !answer.is_empty());
+    changed.map(|(column, answer)| (column.column.clone(), answer.to_owned())).collect()
 }
 
 /// The fields that a column is compared with; `None` if it is not compared.
@@ -150,7 +172,7 @@ fn meaning(column: &Understood) -> Option<String> {
         targets => targets.iter().map(String::as_str).collect(),
     };
     let labels: Vec<String> =
-        fields.into_iter().filter(|field| is_compared_field(field)).map(label).collect();
+        fields.into_iter().filter(|field| is_compared_field(field)).map(field_label).collect();
     is_compared(column).then(|| labels.join(", "))
 }
 

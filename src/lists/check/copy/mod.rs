@@ -26,11 +26,13 @@ use std::path::{Path, PathBuf};
 use dancu_files::Replacement;
 use dancu_ui::Failure;
 use dancu_ui::failure::file_failure;
+use dancu_ui::json::joined;
 use dancu_ui::language::{Text, localize, tr, word};
 use serde_json::{Map, Value, json};
 
 use self::columns::{Column, Entry, Results, Table};
 use self::convert::PlainWorkbook;
+use super::account::of_person;
 use super::journal::Journal;
 use super::{Finding, List, Section, Summary, name};
 use crate::import::{FileFormat, Layout, Reader, Row, Source};
@@ -125,7 +127,8 @@ pub fn write(
     })?;
     let output = objects.into_inner().map_err(|e| failed(e.into_error()))?;
     if format != Format::Json {
-        let entries = journal.findings()?.map(|finding| entry(&finding, &reader, summary));
+        let contents = contents(summary);
+        let entries = journal.findings()?.map(|finding| entry(&finding, &reader, &contents));
         let results = Results::new(added_columns(format, &reader, summary), entries);
         write_table(format, list.path(), reader.layout(), results, &summary.sections(&reader), output)
             .map_err(failed)?;
@@ -194,19 +197,47 @@ fn write_table(
     if results.is_exhausted() { output.flush() } else { Err(changed()) }
 }
 
+/// What an added column shows about a row, or about one of its people.
+#[derive(Clone, Copy, PartialEq)]
+enum Content {
+    Outcome,
+    Note,
+    Token,
+    Verdict(i32),
+}
+
+/// The content of each added column, with the index of its person. The first person's token and verdicts are the row's own, so that
+/// their headers do not depend on how many people a row has.
+fn contents(summary: &Summary) -> Vec<(Option<usize>, Content)> {
+    let token = summary.has_tokens.then_some(Content::Token);
+    let verdicts =
+        |index| summary.attributes().get(&index).into_iter().flatten().map(|value| Content::Verdict(*value));
+    let of_row = [Content::Outcome, Content::Note].into_iter().chain(token).chain(verdicts(0));
+    let mut contents: Vec<_> = of_row.map(|content| (None, content)).collect();
+    for &index in summary.attributes().keys().filter(|_| summary.has_people) {
+        let own = token.into_iter().chain(verdicts(index)).filter(|_| index > 0);
+        contents.extend([Content::Outcome].into_iter().chain(own).map(|content| (Some(index), content)));
+    }
+    contents
+}
+
 /// The added columns, in the order of the texts of an [`entry`]. Their widths fit the findings that the summary has kept.
 fn added_columns(format: Format, reader: &Reader, summary: &Summary) -> Vec<Column> {
+    let contents = contents(summary);
     let kept = summary.outcomes().flat_map(|(_, _, kept)| kept);
-    let kept: Vec<Entry> = kept.map(|finding| entry(finding, reader, summary)).collect();
-    let names = [m::COPY_RESULT, m::COPY_NOTE].into_iter().chain(summary.has_tokens.then_some(m::COPY_TOKEN));
-    let names = names
-        .map(|name| tr(name).to_owned())
-        .chain(summary.attributes().map(|attribute| word(name(attribute))));
-    let column = |(index, name): (usize, String)| {
+    let kept: Vec<Entry> = kept.map(|finding| entry(finding, reader, &contents)).collect();
+    let column = |(index, &(person, content)): (usize, &(Option<usize>, Content))| {
+        let title = match content {
+            Content::Outcome => localize(m::COPY_RESULT),
+            Content::Note => localize(m::COPY_NOTE),
+            Content::Token => localize(m::COPY_TOKEN),
+            Content::Verdict(value) => word(name(value)),
+        };
+        let title = person.map_or(title.clone(), |person| of_person(person, &title));
         let longest = kept.iter().map(|entry| entry.texts[index].chars().count()).max().unwrap_or_default();
-        Column { has_tokens: summary.has_tokens && name == tr(m::COPY_TOKEN), ..Column::new(&name, longest) }
+        Column { has_tokens: (person, content) == (None, Content::Token), ..Column::new(&title, longest) }
     };
-    let mut columns: Vec<Column> = names.enumerate().map(column).collect();
+    let mut columns: Vec<Column> = contents.iter().enumerate().map(column).collect();
     // A CSV file has no summary sheet, so the header of an empty column says what the results do not cover.
     let not_compared = summary.not_compared();
     if format == Format::Csv && !not_compared.is_empty() {
@@ -215,32 +246,52 @@ fn added_columns(format: Format, reader: &Reader, summary: &Summary) -> Vec<Colu
     columns
 }
 
-fn entry(finding: &Finding, reader: &Reader, summary: &Summary) -> Entry {
+fn entry(finding: &Finding, reader: &Reader, contents: &[(Option<usize>, Content)]) -> Entry {
     let (sheet, row) = reader.locate(finding.line);
-    let verdict = |attribute| finding.cells.get(&attribute).map(|cell| word(cell.word())).unwrap_or_default();
-    let texts = [word(finding.outcome.word()), localize(finding.note_message())].into_iter();
-    let texts = texts
-        .chain(summary.has_tokens.then(|| finding.token.clone()))
-        .chain(summary.attributes().map(verdict));
-    let needs_attention = finding.outcome.needs_attention();
-    Entry { sheet, row, texts: texts.collect(), needs_attention, marked: finding.marked.clone() }
+    let text = |(person, content): &(Option<usize>, Content)| {
+        let finding = person.map_or(Some(finding), |index| finding.people.get(&index))?;
+        Some(match content {
+            Content::Outcome => word(finding.outcome.word()),
+            Content::Note => localize(finding.note_message()),
+            Content::Token => finding.token.clone(),
+            Content::Verdict(value) => word(finding.cells.get(value)?.word()),
+        })
+    };
+    let texts = contents.iter().map(|content| text(content).unwrap_or_default()).collect();
+    Entry {
+        sheet,
+        row,
+        texts,
+        needs_attention: finding.outcome.needs_attention(),
+        marked: finding.marked.clone(),
+    }
 }
 
 fn object(finding: &Finding, row: &Row, reader: &Reader, summary: &Summary) -> Value {
-    let verdicts =
-        finding.cells.iter().map(|(attribute, cell)| (name(*attribute).to_owned(), json!(cell.word())));
+    let results = |finding: &Finding| {
+        let verdicts =
+            finding.cells.iter().map(|(attribute, cell)| (name(*attribute).to_owned(), json!(cell.word())));
+        let mut object = json!({
+            "result": finding.outcome.word(), "note": finding.note,
+            "reasons": finding.reasons.iter().map(|reason| reason.word()).collect::<Vec<_>>(),
+            "standing": dancu_ui::json::word(finding.standing()), "verdicts": verdicts.collect::<Map<_, _>>(),
+        });
+        if summary.has_tokens {
+            object["token"] = json!(finding.token);
+        }
+        object
+    };
     let (sheet, line) = reader.place(finding.line);
-    let mut object = json!({
-        "line": line, "result": finding.outcome.word(), "note": finding.note,
-        "reasons": finding.reasons.iter().map(|reason| reason.word()).collect::<Vec<_>>(),
-        "standing": dancu_ui::json::word(finding.standing()),
-        "verdicts": verdicts.collect::<Map<_, _>>(), "person": row.object(),
-    });
+    let mut object = joined(json!({ "line": line }), results(finding));
+    object["person"] = row.object();
     if !sheet.is_empty() {
         object["sheet"] = json!(sheet);
     }
-    if summary.has_tokens {
-        object["token"] = json!(finding.token);
+    if !finding.people.is_empty() {
+        object["people"] = finding
+            .each()
+            .map(|(index, person)| joined(json!({ "number": index + 1 }), results(person)))
+            .collect();
     }
     object
 }

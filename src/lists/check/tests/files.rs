@@ -64,7 +64,7 @@ fn tokens(list: &Path, mapping: Option<&Path>) -> Vec<(Option<String>, String)> 
     let mut list = List::open(list, mapping).unwrap();
     let mut read = Vec::new();
     while let Some(row) = list.source.next_row().unwrap() {
-        let reading = list.source.reader().read(&row).map_err(|why| why.detail).unwrap();
+        let reading = list.source.reader().read(&row).map_err(|why| why.detail).unwrap().remove(0);
         let (person, token) = (reading.person, reading.token);
         assert!(person.extensions.iter().all(|other| other.name == "occupation"));
         read.push((token, person.birth_name.unwrap_or_default().given));

@@ -82,7 +82,7 @@ async fn only_namesake_needs_more_than_a_birth_year() {
         (format!(",Sầm Mận,04/09/1951,Nữ,{HOAN_KIEM}"), "differs found_by_name"),
         (format!(",Sầm Mận,09/04/1951,Nữ,{HAI_CHAU}"), "differs found_by_name"),
         (format!(",Sầm Gái,1950,Nữ,{HOAN_KIEM}"), "dead_or_missing found_by_name"),
-        (",Sầm Mận,09/04/1951,Nam,".to_owned(), "not_found"),
+        (",Sầm Mận,09/04/1951,Nam,".to_owned(), "not_found namesake_of_other_gender"),
         (",Sầm Mận,,Nữ,".to_owned(), "not_compared not_searched"),
     ];
     expect(&Memory::new(Setup::default(), people), HEADER, &rows).await;

@@ -2,10 +2,13 @@
 
 mod files;
 mod identity;
+mod layouts;
 mod measurement;
+mod people;
 mod protection;
 mod registry;
 mod scope;
+mod values;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -15,7 +18,7 @@ use dancu_ui::Failure;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use self::registry::Memory;
+use self::registry::{Memory, Setup};
 use super::{Check, Ending, List, Summary};
 
 /// The header of most lists in these tests.
@@ -43,6 +46,27 @@ fn dead() -> Value {
 
 fn in_ba_dinh() -> Value {
     json!({ "permanent_residence": { "unit_code": "00004", "unit_edition": "v34" } })
+}
+
+/// Rows with a name, a birth date and a personal id: two living men, two living women, a dead man and a dead woman.
+const AN: &str = "Trần Văn An|17/05/1950|001050700011";
+const HAI: &str = "Vũ Đức Hải|14/02/1978|001078700033";
+const MAI: &str = "Lê Thị Mai|23/08/1953|001153700022";
+const LAN: &str = "Đỗ Ngọc Lan|30/11/1981|001181700044";
+const BINH: &str = "Phạm Hữu Bình|19/03/1948|001048700055";
+const OANH: &str = "Bùi Kim Oanh|21/07/1949|001149700066";
+
+/// A registry with those six people.
+fn six(setup: Setup) -> Arc<Memory> {
+    let person = |row: &str| {
+        let [name, born, id] = row.split('|').collect::<Vec<_>>()[..] else { panic!("{row}") };
+        let born = born.rsplit('/').collect::<Vec<_>>().join("-");
+        let mut more = if [BINH, OANH].contains(&row) { dead() } else { json!({}) };
+        more["gender"] = json!(if id.starts_with("0010") { "male" } else { "female" });
+        more["nationalities"] = json!(["VN"]);
+        woman(id, name, &born, more)
+    };
+    Memory::new(setup, [AN, HAI, MAI, LAN, BINH, OANH].map(person).to_vec())
 }
 
 /// A list in a temporary directory.

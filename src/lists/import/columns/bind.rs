@@ -51,7 +51,7 @@ impl Mapping {
 
     /// The columns of a header that describe people, according to the mapping.
     pub fn roles(&self, titles: &[Title]) -> Roles {
-        let (titles, mut roles) = (self.titles(titles), Roles::default());
+        let (titles, mut roles) = (self.titles(titles), Roles { is_stated: true, ..Roles::default() });
         for column in &self.columns {
             let role = match column.target.as_str() {
                 "birth_name" => &mut roles.names,
@@ -112,8 +112,10 @@ impl Mapping {
         let names: Vec<String> =
             self.columns.iter().map(|column| &column.name).chain(&self.ignored).cloned().collect();
         for column in &mut self.columns {
-            let mut found = places(titles, &column.name);
-            let second = format!("{} [", column.name);
+            let (name, cell_line) = with_line(titles, &column.name);
+            column.line = cell_line;
+            let mut found = places(titles, name);
+            let second = format!("{name} [");
             if names.iter().any(|name| name.starts_with(&second)) {
                 found.truncate(1);
             }
@@ -176,6 +178,7 @@ impl Mapping {
     fn learn(&mut self, survey: &Survey, purpose: Purpose) -> Result<(), Message> {
         for column in &mut self.columns {
             let Some(shown) = survey.columns.get(column.position) else { continue };
+            let shown = column.line.and_then(|line| shown.lines.get(line)).unwrap_or(shown);
             column.letters = shown.text;
             let short = |digits: usize| shown.digits[digits] > 0;
             let codes = Codes {
@@ -213,6 +216,7 @@ impl Mapping {
 /// The positions of the columns with this name: with their group headers, or else without them, or else in any row of the header.
 /// If several columns share a name, the suffix `[2]` selects the second.
 fn places(titles: &[Names], name: &str) -> Vec<usize> {
+    let (name, _) = with_line(titles, name);
     let ways: [fn(&Names) -> &[String]; 3] = [
         |names| std::slice::from_ref(&names.whole),
         |names| std::slice::from_ref(&names.own),
@@ -233,6 +237,17 @@ fn places(titles: &[Names], name: &str) -> Vec<usize> {
         Some(all(name)).filter(|found| !found.is_empty()).or_else(numbered)
     };
     ways.into_iter().find_map(by).unwrap_or_default()
+}
+
+/// Splits a name such as `Lý lịch #2` into a column's header and a line of its cells, unless a column has the whole name.
+fn with_line<'n>(titles: &[Names], name: &'n str) -> (&'n str, Option<usize>) {
+    let split = || {
+        let (header, line) = name.rsplit_once(" #")?;
+        let is_whole =
+            titles.iter().any(|it| is(&it.whole, name) || it.cells.iter().any(|cell| is(cell, name)));
+        Some((header, Some(line.parse::<usize>().ok()?.checked_sub(1)?))).filter(|_| !is_whole)
+    };
+    split().unwrap_or((name, None))
 }
 
 /// Whether two column headers are equal, ignoring case.

@@ -11,7 +11,8 @@ use unicode_normalization::UnicodeNormalization;
 use super::{Detailed, ID_NUMBER, TOKEN, parts, written_in};
 use crate::import::legacy::{self, Evidence, Legacy};
 use crate::import::reading::cell::Cell;
-use crate::import::values::text::{bare, is_unknown};
+use crate::import::recognition::shapes;
+use crate::import::values::text::{bare, is_unknown, lines};
 use crate::import::values::{FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN, Options, Reader, dates};
 use crate::m;
 
@@ -21,6 +22,10 @@ pub struct Column {
     pub name: String,
     /// Its position in a row.
     pub position: usize,
+    /// The line of its cells that it stands for, from 0.
+    pub line: Option<usize>,
+    /// The index of its person among those of a row.
+    pub person: usize,
     /// The fields that it contains: one, or two parts of a name.
     pub places: Vec<FieldPath>,
     /// Its field as the mapping states it.
@@ -48,7 +53,8 @@ impl Column {
         dates: Option<&Vec<String>>,
         lost_zeros: bool,
     ) -> Result<Self, Message> {
-        let Detailed { field, dates: own, words, separator, filled } = entry;
+        let Detailed { field, dates: own, words, separator, filled, person } = entry;
+        let person = person.unwrap_or(1).checked_sub(1).ok_or(m::MAPPING_INVALID_PERSON)?.into();
         let parts: &[&str] = match field.as_str() {
             FAMILY_AND_MIDDLE => &["birth_name.family", "birth_name.middle"],
             MIDDLE_AND_GIVEN => &["birth_name.middle", "birth_name.given"],
@@ -71,6 +77,8 @@ impl Column {
         Ok(Self {
             name,
             position: 0,
+            line: None,
+            person,
             places,
             field,
             target,
@@ -86,11 +94,14 @@ impl Column {
     pub fn contradicts(&self, other: &Self) -> Option<(String, String)> {
         let both = other.places.iter().find(|place| self.places.iter().any(|own| own.meets(place)))?;
         let marks = self.marks && other.marks && self.places[0].text() == both.text();
-        (!marks && self.field != ID_NUMBER).then(|| (self.name.clone(), both.text().to_owned()))
+        (!marks && self.field != ID_NUMBER && self.person == other.person)
+            .then(|| (self.name.clone(), both.text().to_owned()))
     }
 
     /// The value of a cell; `None` if it is empty or unknown.
     pub fn value(&self, cell: &Cell, asked: Option<Legacy>) -> Result<Option<Value>, Rejection> {
+        let line = self.line.map(|line| Cell::Text(self.line_of(&cell.shown(), line).to_owned()));
+        let cell = line.as_ref().filter(|_| !matches!(cell, Cell::Refused(..))).unwrap_or(cell);
         if let Some(filled) = &self.filled {
             let is_empty =
                 matches!(cell, Cell::Text(text) if is_unknown(bare(text)) || bare(text).is_empty());
@@ -109,6 +120,24 @@ impl Column {
             }
             _ => Ok(value),
         }
+    }
+
+    /// A line of a cell. If a cell omits a line, the later ones move up, so a birth date or a number is also found by its shape.
+    fn line_of<'t>(&self, cell: &'t str, line: usize) -> &'t str {
+        let fits = |text: &&str| match self.target.as_str() {
+            "birth_date" => shapes::year(text).is_some() && !shapes::is_id_number(text),
+            "personal_id" | "old_id_numbers" => shapes::is_id_number(text),
+            _ => true,
+        };
+        let stated = lines(cell).nth(line);
+        let moved = || {
+            lines(cell)
+                .take(line)
+                .filter(fits)
+                .last()
+                .filter(|_| ["birth_date", "personal_id"].contains(&self.target.as_str()))
+        };
+        stated.filter(fits).or_else(moved).or(stated).unwrap_or_default()
     }
 
     fn read(&self, cell: &Cell, asked: Option<Legacy>) -> Result<Option<Value>, Rejection> {

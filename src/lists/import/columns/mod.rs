@@ -24,6 +24,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use unicode_normalization::UnicodeNormalization;
 
+pub use self::bind::is_letter;
 use self::column::Column;
 pub use self::column::FieldPath;
 pub use self::person::{Fault, Trace};
@@ -36,6 +37,7 @@ use self::column::covers;
 use super::legacy::Legacy;
 use super::reading::cell::Cell;
 use super::reading::marks::Mark;
+use super::recognition::corrections::{self, CONFIRMED, Corrections, IGNORED};
 use super::values::FAMILY_AND_MIDDLE;
 use super::values::text::form;
 use crate::m;
@@ -68,6 +70,10 @@ pub struct Mapping {
     legacy: Option<Legacy>,
     lost_zeros: bool,
     ignored: Vec<String>,
+    /// The columns about which the user has yet to decide.
+    pub undecided: Vec<String>,
+    /// The user's answers about inferred columns.
+    pub answers: Corrections,
     columns: Vec<Column>,
     constants: Vec<(FieldPath, Value)>,
 }
@@ -109,7 +115,14 @@ impl Mapping {
                 column.target = format!("credentials.{kind}");
             }
         }
-        let ignored = parsed.ignored.iter().map(|name| title(name)).collect();
+        let undecided: Vec<String> = parsed.undecided.iter().map(|name| title(name)).collect();
+        let ignored = parsed.ignored.iter().map(|name| title(name)).chain(undecided.clone()).collect();
+        let is_valid = |answer: &str| {
+            [IGNORED, CONFIRMED].contains(&answer) || corrections::assignment(answer).is_some()
+        };
+        if let Some(answer) = parsed.answers.values().find(|answer| !is_valid(answer)) {
+            return Err(refuse(m::MappingInvalidAnswer { answer: format!("{answer:?}") }.into()));
+        }
         let (lost_zeros, exchanged_days) = (parsed.lost_zeros, parsed.exchanged_days);
         let sheets = parsed.sheet.into_iter().chain(parsed.sheets).collect();
         let marks = [(Mark::Hidden, parsed.hidden_rows), (Mark::StruckOut, parsed.struck_out_rows)];
@@ -125,6 +138,8 @@ impl Mapping {
             legacy,
             lost_zeros,
             ignored,
+            undecided,
+            answers: parsed.answers.into_iter().map(|(name, answer)| (title(&name), answer)).collect(),
             columns,
             constants,
         })
@@ -167,26 +182,44 @@ impl Mapping {
         Self::parse(self.file.clone(), toml::to_string(&all).unwrap_or_default())
     }
 
-    /// Fails if the mapping has a column of tokens, which are no part of a record.
+    /// The number of people in a row.
+    pub fn people(&self) -> usize {
+        self.columns.iter().map(|column| column.person + 1).max().unwrap_or(1)
+    }
+
+    /// Fails if the mapping has what only a check reads: tokens, or several people in a row.
     ///
     /// # Errors
-    /// As for any unknown field.
-    pub fn without_token(&self) -> Result<(), Failure> {
-        if self.columns.iter().all(|column| column.field != TOKEN) {
+    /// As for an invalid mapping.
+    pub fn check_importable(&self) -> Result<(), Failure> {
+        let cause = if self.people() > 1 {
+            m::MAPPING_SEVERAL_PEOPLE.into()
+        } else if self.columns.iter().any(|column| column.field == TOKEN) {
+            Message::from(m::MappingUnknownField { field: format!("{TOKEN:?}") })
+        } else {
             return Ok(());
-        }
-        let cause = Message::from(m::MappingUnknownField { field: format!("{TOKEN:?}") });
+        };
         Err(Failure::Input(localize(m::MappingInvalid { file: &self.file, cause })))
     }
 
-    /// The fields of the column at a position, separated by commas, and its targets.
-    pub fn meaning(&self, position: usize) -> (String, Vec<String>) {
-        let own = || self.columns.iter().filter(|column| column.position == position);
+    /// Whether the mapping reads single lines of the cells at a position.
+    pub fn splits(&self, position: usize) -> bool {
+        self.columns.iter().any(|column| column.position == position && column.line.is_some())
+    }
+
+    /// The fields of a column or of one of its lines, separated by commas, its targets, and the index of its person.
+    pub fn meaning(&self, position: usize, line: Option<usize>) -> (String, Vec<String>, usize) {
+        let own = || {
+            self.columns
+                .iter()
+                .filter(|it| it.position == position && line.is_none_or(|line| it.line == Some(line)))
+        };
         let mut targets: Vec<String> = own().map(|column| column.target.clone()).collect();
         if own().any(|column| column.field == ID_NUMBER) {
             targets.extend(["old_id_numbers", "credentials.passport"].map(str::to_owned));
         }
-        (own().map(|column| column.field.as_str()).collect::<Vec<_>>().join(", "), targets)
+        let fields = own().map(|column| column.field.as_str()).collect::<Vec<_>>().join(", ");
+        (fields, targets, own().next().map_or(0, |column| column.person))
     }
 
     /// Fills in everything that this mapping omits from a mapping that was generated for the table.
@@ -219,21 +252,23 @@ impl Mapping {
         })
     }
 
-    /// The positions of the columns with a person's name or personal id.
+    /// The positions of the columns with the first person's name or personal id.
     pub fn naming(&self) -> Vec<usize> {
-        let names = |column: &&Column| ["personal_id", "birth_name"].contains(&column.target.as_str());
+        let names = |column: &&Column| {
+            column.person == 0 && ["personal_id", "birth_name"].contains(&column.target.as_str())
+        };
         self.columns.iter().filter(names).map(|column| column.position).collect()
     }
 
     /// The column from which a field of the person came, or the field itself if it came from none.
     pub fn column(&self, field: &str, absent: &Absent) -> String {
         let field = before_closing(field, absent);
-        self.source(&field).map_or(field, |at| self.columns[at].name.clone())
+        self.source(&field, 0).map_or(field, |at| self.columns[at].name.clone())
     }
 
-    /// The index of the entry from which a field came.
-    fn source(&self, field: &str) -> Option<usize> {
-        let entries = || self.columns.iter().enumerate();
+    /// The index of the entry from which a field of a person came.
+    fn source(&self, field: &str, person: usize) -> Option<usize> {
+        let entries = || self.columns.iter().enumerate().filter(move |(_, column)| column.person == person);
         let places =
             || entries().flat_map(|(at, column)| column.places.iter().map(move |place| (at, place.text())));
         let within = places().filter(|(_, place)| covers(place, field));
@@ -241,7 +276,7 @@ impl Mapping {
         let found = within.max_by_key(|(_, place)| place.len()).or_else(around).map(|(at, _)| at);
         let is_joined = |column: &Column| column.field == ID_NUMBER || parts::is_part(&column.field);
         found.or_else(|| {
-            self.columns.iter().position(|column| is_joined(column) && covers(&column.target, field))
+            Some(entries().find(|(_, column)| is_joined(column) && covers(&column.target, field))?.0)
         })
     }
 
@@ -277,14 +312,18 @@ fn columns(
 ) -> Result<Vec<Column>, Message> {
     let stated: Vec<(String, Vec<Detailed>)> =
         stated.into_iter().map(|(name, entry)| (name, entry.fields())).collect();
-    let mut fields = stated.iter().flat_map(|(_, entries)| entries);
-    let has_middle = fields.any(|entry| entry.field.starts_with("birth_name.middle"));
+    let fields = stated.iter().flat_map(|(_, entries)| entries);
+    let with_middle: Vec<u16> = fields
+        .filter(|it| it.field.starts_with("birth_name.middle"))
+        .map(|it| it.person.unwrap_or(1))
+        .collect();
     let mut columns: Vec<Column> = Vec::new();
     for (name, entries) in stated {
         // Such a column stands for one of several alternatives, so another column may set the same fields.
         let is_one_of = entries.iter().any(|entry| entry.filled.is_some());
         for mut entry in entries {
             // If the column header says that a column of family names also contains the middle name, that overrides the mapping.
+            let has_middle = with_middle.contains(&entry.person.unwrap_or(1));
             if entry.field == "birth_name.family" && !has_middle && bind::has_middle_name(&name) {
                 FAMILY_AND_MIDDLE.clone_into(&mut entry.field);
             }
@@ -310,8 +349,9 @@ fn columns(
 /// male.
 fn only_own_words(columns: &mut [Column]) {
     for at in 0..columns.len() {
-        let place = columns[at].places[0].text().to_owned();
-        let shared = columns.iter().filter(|column| column.places[0].text() == place).count() > 1;
+        let (place, person) = (columns[at].places[0].text(), columns[at].person);
+        let shared =
+            columns.iter().filter(|it| it.places[0].text() == place && it.person == person).count() > 1;
         if shared {
             columns[at].reader.forget_usual_words();
         }
@@ -345,7 +385,7 @@ fn constants(
             return Err(m::MappingUnknownConstant { field: format!("{field:?}") }.into());
         }
         let place = FieldPath::new(&field);
-        let says = |column: &&Column| column.places.iter().any(|own| own.meets(&place));
+        let says = |column: &&Column| column.person == 0 && column.places.iter().any(|own| own.meets(&place));
         if let Some(column) = columns.iter().find(says) {
             return Err(m::MappingConstantIsColumn {
                 field: format!("{field:?}"),
@@ -433,6 +473,12 @@ pub struct File {
     /// Columns to ignore.
     #[serde(default)]
     pub ignored: Vec<String>,
+    /// Columns about which the user has yet to decide.
+    #[serde(default)]
+    pub undecided: Vec<String>,
+    /// Answers about the inferred columns.
+    #[serde(default)]
+    pub answers: Corrections,
     /// Columns and their fields. If empty, they are inferred from the column headers.
     #[serde(default)]
     pub columns: BTreeMap<String, Entry>,
@@ -473,12 +519,21 @@ pub struct Detailed {
     pub separator: Option<String>,
     /// The value that the field gets in every row in which this column is not empty.
     pub filled: Option<String>,
+    /// Which person of the row the field belongs to, from 1.
+    pub person: Option<u16>,
 }
 
 impl Detailed {
     /// A field without options.
     pub fn of(field: &str) -> Self {
-        Self { field: field.to_owned(), dates: None, words: BTreeMap::new(), separator: None, filled: None }
+        Self {
+            field: field.to_owned(),
+            dates: None,
+            words: BTreeMap::new(),
+            separator: None,
+            filled: None,
+            person: None,
+        }
     }
 }
 

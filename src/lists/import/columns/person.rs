@@ -21,6 +21,8 @@ pub struct Fault {
 /// What the conversion of a row leaves out, and what it reports besides the person.
 #[derive(Default)]
 pub struct Trace<'m> {
+    /// The index of the person who is read.
+    pub person: usize,
     /// The indexes of the entries that are not read.
     pub excluded: Vec<usize>,
     /// The values that are not taken as written.
@@ -36,27 +38,35 @@ pub struct EntryRef<'m> {
     pub column: &'m str,
     pub position: usize,
     pub target: &'m str,
+    pub person: usize,
 }
 
 impl Mapping {
     /// The entries, by their indexes.
     pub fn entries(&self) -> impl Iterator<Item = EntryRef<'_>> {
-        self.columns.iter().map(|it| EntryRef { column: &it.name, position: it.position, target: &it.target })
+        self.columns.iter().map(|it| EntryRef {
+            column: &it.name,
+            position: it.position,
+            target: &it.target,
+            person: it.person,
+        })
     }
 
     /// Attributes the rejection of a field to the entry from which the field came.
-    pub fn fault(&self, rejection: Rejection, absent: &Absent) -> Fault {
-        let entry = self.source(&before_closing(&rejection.field, absent));
-        Fault { entry, rejection: Rejection { field: self.column(&rejection.field, absent), ..rejection } }
+    pub fn fault(&self, rejection: Rejection, absent: &Absent, person: usize) -> Fault {
+        let field = before_closing(&rejection.field, absent);
+        let entry = self.source(&field, person);
+        let field = entry.map_or(field, |at| self.columns[at].name.clone());
+        Fault { entry, rejection: Rejection { field, ..rejection } }
     }
 
-    /// Converts a row to a person.
+    /// Converts a row to the person whom the trace selects.
     ///
     /// # Errors
     /// The first invalid cell.
     pub fn person<'m>(&'m self, row: &[Cell], trace: &mut Trace<'m>) -> Result<(Person, Absent), Box<Fault>> {
         let mut tree = Value::Object(serde_json::Map::new());
-        let mut shared = Vec::new();
+        let (mut shared, person) = (Vec::new(), trace.person);
         let fault = |at: usize, rejection| {
             Box::new(Fault {
                 entry: Some(at),
@@ -64,7 +74,9 @@ impl Mapping {
             })
         };
         for (at, column) in self.columns.iter().enumerate() {
-            let Some(cell) = row.get(column.position).filter(|_| !trace.excluded.contains(&at)) else {
+            let Some(cell) =
+                row.get(column.position).filter(|_| column.person == person && !trace.excluded.contains(&at))
+            else {
                 continue;
             };
             let Some(value) = column.value(cell, self.legacy).map_err(|why| fault(at, why))? else {
@@ -81,8 +93,9 @@ impl Mapping {
             trace.sources.push((&column.target, column.position));
         }
         // A constant is only added to an object with other values: an address with nothing but an edition is not an address.
+        // A constant for a whole field describes only the first person.
         for (place, value) in &self.constants {
-            if place.has_neighbour(&tree) {
+            if place.has_neighbour(&tree) && (person == 0 || place.text().contains('.')) {
                 *place.slot(&mut tree) = value.clone();
             }
         }
@@ -95,8 +108,8 @@ impl Mapping {
         }
         let mut remarks = Vec::new();
         parts::settle(&mut tree, self.lost_zeros, &mut remarks)
-            .map_err(|why| self.fault(why, &Absent::new()))?;
-        trace.remarks.extend(remarks.into_iter().map(|remark| self.fault(remark, &Absent::new())));
+            .map_err(|why| self.fault(why, &Absent::new(), person))?;
+        trace.remarks.extend(remarks.into_iter().map(|remark| self.fault(remark, &Absent::new(), person)));
         let absent = close_gaps(&mut tree);
         match json::read_value(&tree) {
             Ok(person) => Ok((person, absent)),
@@ -106,7 +119,7 @@ impl Mapping {
                 if !examples.is_empty() {
                     rejection = with_message(rejection, m::ValueUnknownWord { examples });
                 }
-                Err(self.fault(rejection, &absent).into())
+                Err(self.fault(rejection, &absent, person).into())
             }
         }
     }

@@ -13,8 +13,9 @@ use crate::import::columns::title;
 use crate::import::layout::{RESULT_PREFIX, column_letter};
 use crate::import::recognition::form::{self, Roles};
 use crate::import::recognition::meaning::{self, Meaning};
-use crate::import::recognition::shapes;
 use crate::import::recognition::vocabulary::Class;
+use crate::import::recognition::{evidence, shapes};
+use crate::import::values::text::bare;
 
 /// Maximum number of rows that are searched.
 pub const ROWS: usize = 100;
@@ -68,6 +69,8 @@ pub struct Title {
     pub parts: Vec<String>,
     /// The column's own cell in each row of the header.
     pub cells: Vec<String>,
+    /// The header of each line of the column's cells, if its header lists several things.
+    pub lines: Vec<Title>,
 }
 
 impl Title {
@@ -77,6 +80,7 @@ impl Title {
         Self {
             parts: Some(text.clone()).filter(|text| !text.is_empty()).into_iter().collect(),
             cells: vec![text],
+            lines: Vec::new(),
         }
     }
 
@@ -163,7 +167,15 @@ pub fn find(first: &FirstRows, known: impl Fn(&[Title]) -> usize) -> Option<Head
         let last = rows.len().min(begin + DEPTH);
         let end = (begin + 1..last).find(|at| !is_linked(*at)).unwrap_or(last);
         let block: Vec<(u64, &[String])> = (begin..end).map(|at| (rows[at].0, &texts[at][..])).collect();
-        let titles = titles(&block, spans);
+        let mut titles = titles(&block, spans);
+        for (at, whole) in titles.iter_mut().enumerate() {
+            let own =
+                rows[begin..end].iter().map(|(_, row)| cell(row, at)).rfind(|cell| !cell.trim().is_empty());
+            let groups = &whole.parts[..whole.parts.len().saturating_sub(1)];
+            let line =
+                |item: &str| Title { parts: [groups, &[title(item)]].concat(), ..Title::of_cell(item) };
+            whole.lines = meaning::items(own.unwrap_or_default()).into_iter().map(line).collect();
+        }
         let score = known(&titles);
         if score > best.as_ref().map_or(0, |best| best.known) {
             let above = rows[..end].iter().map(|(_, row)| row.clone()).collect();
@@ -174,6 +186,19 @@ pub fn find(first: &FirstRows, known: impl Fn(&[Title]) -> usize) -> Option<Head
         begin = end;
     }
     best
+}
+
+/// The header of a table in which no header is recognized: the row above the first personal id, if it has only words.
+pub fn above_ids(first: &FirstRows) -> Option<Header> {
+    let has_id = |row: &[String]| row.iter().any(|cell| shapes::is_certain_id(bare(cell)));
+    let above = &first.rows[..first.rows.iter().position(|(_, row)| has_id(row))?];
+    let (_, row) = above
+        .iter()
+        .rfind(|(_, row)| !form::is_numbering(&row.iter().map(String::as_str).collect::<Vec<_>>()))?;
+    let is_worded = filled(row).len() > 1 && !evidence::shows_person(row) && !evidence::has_name(row);
+    find(first, |titles| {
+        usize::from(is_worded && titles.iter().map(Title::own).eq(row.iter().map(|cell| title(cell))))
+    })
 }
 
 fn cell(row: &[String], at: usize) -> &str {
@@ -246,7 +271,7 @@ fn titles(block: &[(u64, &[String])], spans: &[Span]) -> Vec<Title> {
         if cells.iter().any(|cell| cell.starts_with(RESULT_PREFIX)) {
             parts.retain(|part| part.starts_with(RESULT_PREFIX));
         }
-        Title { parts, cells }
+        Title { parts, cells, lines: Vec::new() }
     };
     (0..width).map(title).collect()
 }

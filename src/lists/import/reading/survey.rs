@@ -9,9 +9,10 @@ use super::super::legacy::Evidence;
 use super::super::values::dates::{self, Order};
 use super::super::values::{numbers, text};
 use super::cell::Cell;
-use super::header::{Header, Title};
+use super::header::{self, Header, Title};
 use super::table::Body;
 use crate::import::recognition::form::RowKind;
+use crate::import::recognition::shapes;
 use crate::import::recognition::strays::InRows;
 
 /// Values are kept of this many columns, from the left. Later columns are not recognized.
@@ -20,6 +21,20 @@ pub const SAMPLED_COLUMNS: usize = 512;
 const SAMPLES: usize = 100;
 /// A kept value is cut after this many characters.
 const SAMPLE_CHARS: usize = 250;
+
+/// The number of lines of a cell that are surveyed on their own.
+const MAX_LINES: usize = 12;
+
+/// A column or, if each line of its cells holds something else, one of those lines.
+pub struct Slot<'a> {
+    /// Its name in a mapping. That of a line ends with its number: `Lý lịch #2`.
+    pub name: String,
+    pub position: usize,
+    /// The line, from 0.
+    pub line: Option<usize>,
+    pub title: Title,
+    pub values: &'a Column,
+}
 
 /// The rows below one header.
 #[derive(Default)]
@@ -61,6 +76,10 @@ pub struct Column {
     pub stored: [u64; 2],
     /// The number of cells that look like the number of a passport.
     pub passports: u64,
+    /// The number of cells that contain a personal id.
+    pub ids: u64,
+    /// Each line of its cells on its own, if its header lists several things.
+    pub lines: Vec<Column>,
     /// Its first values, each with its line.
     samples: Vec<(u64, String)>,
 }
@@ -101,8 +120,17 @@ impl Survey {
                     continue;
                 }
                 column.add(cell);
-                if at < SAMPLED_COLUMNS && column.samples.len() < SAMPLES {
-                    column.sample(line, cell);
+                if at >= SAMPLED_COLUMNS {
+                    continue;
+                }
+                column.sample(line, cell);
+                if header.titles.get(at).is_some_and(|title| !title.lines.is_empty()) {
+                    for (index, text) in text::lines(&cell.shown()).take(MAX_LINES).enumerate() {
+                        column.lines.resize(column.lines.len().max(index + 1), Column::default());
+                        let part = Cell::Text(text.to_owned());
+                        column.lines[index].add(&part);
+                        column.lines[index].sample(line, &part);
+                    }
                 }
             }
         }
@@ -122,16 +150,43 @@ impl Survey {
         titles
     }
 
+    /// The columns, of which those for which `is_split` holds are divided into their lines.
+    pub fn slots(&self, header: &Header, is_split: impl Fn(usize, &Column) -> bool) -> Vec<Slot<'_>> {
+        let (titles, mut slots) = (self.titles(header), Vec::new());
+        for (position, ((name, title), values)) in
+            header::names(&titles).into_iter().zip(titles).zip(&self.columns).enumerate()
+        {
+            if values.lines.is_empty() || !is_split(position, values) {
+                slots.push(Slot { name, position, line: None, title, values });
+                continue;
+            }
+            for (line, values) in values.lines.iter().enumerate() {
+                let title = title.lines.get(line).cloned().unwrap_or_default();
+                slots.push(Slot {
+                    name: format!("{name} #{}", line + 1),
+                    position,
+                    line: Some(line),
+                    title,
+                    values,
+                });
+            }
+        }
+        slots
+    }
+
     /// Frees the values and the lines of people, and keeps the statistics.
     pub fn forget_rows(&mut self) {
         self.lines = Vec::new();
-        self.columns.iter_mut().for_each(|column| column.samples = Vec::new());
+        for column in &mut self.columns {
+            column.samples = Vec::new();
+            column.lines.iter_mut().for_each(|line| line.samples = Vec::new());
+        }
     }
 }
 
 impl Column {
     fn sample(&mut self, line: u64, cell: &Cell) {
-        if cell.is_empty() {
+        if cell.is_empty() || self.samples.len() == SAMPLES {
             return;
         }
         let shown = cell.shown();
@@ -154,13 +209,23 @@ impl Column {
             && self.samples().filter(|value| test(value)).count() * 2 >= self.samples.len()
     }
 
+    /// Whether at least half of its cells have several lines, below a header that lists several things.
+    pub fn is_stacked(&self) -> bool {
+        self.lines.get(1).is_some_and(|second| second.filled * 2 >= self.filled)
+    }
+
+    /// Its first values, each with the value of another column in the same row.
+    pub fn pairs<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        self.samples.iter().filter_map(|(line, own)| {
+            let at = other.samples.binary_search_by_key(line, |(line, _)| *line).ok()?;
+            Some((own.as_str(), other.samples[at].1.as_str()))
+        })
+    }
+
     /// Compares the values of two columns in the same rows: true if at least two thirds agree, and false if two thirds differ.
     /// `same` returns `None` for values that cannot be compared.
     pub fn agree(&self, other: &Self, same: impl Fn(&str, &str) -> Option<bool>) -> Option<bool> {
-        let compared = self.samples.iter().filter_map(|(line, own)| {
-            let at = other.samples.binary_search_by_key(line, |(line, _)| *line).ok()?;
-            same(own, &other.samples[at].1)
-        });
+        let compared = self.pairs(other).filter_map(|(own, other)| same(own, other));
         let (yes, all) = compared.fold((0, 0), |(yes, all), is_same| (yes + usize::from(is_same), all + 1));
         (all > 0 && yes.min(all - yes) * 3 <= all).then_some(yes * 2 > all)
     }
@@ -183,6 +248,7 @@ impl Column {
         }
         self.filled += 1;
         self.text.add(cell);
+        self.ids += u64::from(cell.split(|c: char| !c.is_ascii_digit()).any(shapes::is_certain_id));
         self.passports += u64::from(numbers::is_passport(cell));
         if !cell.starts_with(|c: char| c.is_ascii_digit()) {
             return;

@@ -1,12 +1,12 @@
 //! Assigns the columns of addresses. An address is in one column, or has a column for each of its parts.
 
 use super::meaning::words;
-use super::vocabulary::{Kind, Part};
+use super::vocabulary::{Kind, Part, TEMPORARY};
 use super::{Column, open, shapes};
 use crate::m;
 
 /// The field of an address whose header does not say which one it is.
-const USUAL: &str = "permanent_residence";
+pub const USUAL: &str = "permanent_residence";
 
 /// The columns of one address, each with its part.
 struct Address {
@@ -16,6 +16,13 @@ struct Address {
 
 /// Assigns all addresses. One whose header specifies the field takes precedence over a bare "Địa chỉ".
 pub fn assign(columns: &mut [Column<'_>]) {
+    let has_current = columns.iter().any(|it| it.is_open() && it.meaning.place == Some("current_residence"));
+    for column in columns.iter_mut().filter(|it| it.is_open() && it.meaning.place == Some(TEMPORARY)) {
+        column.meaning.place = Some("current_residence");
+        if has_current {
+            column.leave(m::ACCOUNT_NEVER_COMPARED);
+        }
+    }
     let mut addresses: Vec<Address> = Vec::new();
     for at in open(columns, |kind| kind == Kind::Address) {
         if is_code(&columns[at]) {

@@ -1,5 +1,7 @@
 //! Writes the recognized columns as a mapping, which the user can review and edit.
 
+use std::collections::BTreeMap;
+
 use dancu_ui::language::{localize, tr};
 
 use super::Column;
@@ -11,7 +13,8 @@ use crate::import::values::dates::Order;
 use crate::m;
 
 /// Constants that a generated mapping adds for a field: (field prefix, constant, value).
-const IMPLIED_CONSTANTS: [(&str, &str, &str); 10] = [
+const IMPLIED_CONSTANTS: [(&str, &str, &str); 11] = [
+    ("physical_status", "physical_status.kind", "deceased"),
     ("relations[0]", "relations[0].kind", "father"),
     ("relations[1]", "relations[1].kind", "mother"),
     ("relations[2]", "relations[2].kind", "spouse"),
@@ -31,6 +34,7 @@ pub struct Draft {
     lost_zeros: bool,
     dates: String,
     ignored: Vec<String>,
+    undecided: Vec<String>,
     columns: Vec<String>,
     constants: Vec<String>,
 }
@@ -41,7 +45,7 @@ fn quoted(text: &str) -> String {
 }
 
 fn is_date(field: &str) -> bool {
-    field == "birth_date" || field.ends_with("_on")
+    field == "birth_date" || field.ends_with("_on") || field.ends_with(".since")
 }
 
 /// Whether the dates of a column have the month first: by its values, or else by a hint in its header.
@@ -70,11 +74,12 @@ fn has_lost_zeros(column: &Column<'_>) -> bool {
     })
 }
 
-/// An entry as TOML, with its own date patterns if it needs any.
-fn entry(entry: &Detailed, dates: Option<&str>) -> String {
+/// An entry of a person as TOML, with its own date patterns if it needs any.
+fn entry(entry: &Detailed, person: usize, dates: Option<&str>) -> String {
     let words: Vec<String> =
         entry.words.iter().map(|(text, value)| format!("{} = {}", quoted(text), quoted(value))).collect();
     let options = [
+        (person > 0).then(|| format!(", person = {}", person + 1)),
         dates.filter(|_| is_date(&entry.field)).map(|dates| format!(", dates = {dates}")),
         (!words.is_empty()).then(|| format!(", words = {{ {} }}", words.join(", "))),
         entry.filled.as_ref().map(|value| format!(", filled = {}", quoted(value))),
@@ -95,7 +100,8 @@ fn constants(columns: &[Column<'_>]) -> Vec<String> {
         .filter_map(|field| Some((format!("{}.unit_edition", field.strip_suffix(".unit_code")?), edition)));
     let implied = IMPLIED_CONSTANTS.iter().filter(|(part, ..)| fields().any(|field| field.starts_with(part)));
     let all = editions.chain(implied.map(|(_, constant, value)| ((*constant).to_owned(), *value)));
-    all.map(|(constant, value)| format!("{} = {}", quoted(&constant), quoted(value))).collect()
+    let all: BTreeMap<String, &str> = all.collect();
+    all.into_iter().map(|(constant, value)| format!("{} = {}", quoted(&constant), quoted(value))).collect()
 }
 
 impl Draft {
@@ -108,7 +114,8 @@ impl Draft {
             let is_undecided = column.values.order().is_none() && !has_month_first(column);
             let own = (!is_undecided && has_month_first(column) != month_first)
                 .then(|| patterns(!month_first, joined));
-            let entries: Vec<String> = column.entries().iter().map(|it| entry(it, own.as_deref())).collect();
+            let entries: Vec<String> =
+                column.entries().iter().map(|it| entry(it, column.person, own.as_deref())).collect();
             match &entries[..] {
                 [] => None,
                 [one] => Some(format!("{} = {one}", quoted(&column.name))),
@@ -116,7 +123,9 @@ impl Draft {
             }
         };
         let is_ignored = |column: &&Column<'_>| {
-            column.entries().is_empty() && (!column.title.parts.is_empty() || column.values.filled > 0)
+            column.entries().is_empty()
+                && column.doubt.is_none()
+                && (!column.title.parts.is_empty() || column.values.filled > 0)
         };
         let of_titles =
             columns.iter().filter(|column| column.meaning.weight() > 1).find_map(|it| it.meaning.legacy);
@@ -125,6 +134,11 @@ impl Draft {
             lost_zeros: columns.iter().any(has_lost_zeros),
             dates: patterns(month_first, joined),
             ignored: columns.iter().filter(is_ignored).map(|column| quoted(&column.name)).collect(),
+            undecided: columns
+                .iter()
+                .filter(|it| it.doubt.is_some())
+                .map(|column| quoted(&column.name))
+                .collect(),
             columns: columns.iter().filter_map(line).collect(),
             constants: constants(columns),
         }
@@ -146,6 +160,13 @@ impl Draft {
         }
         lines.push(format!("dates = {}\n", self.dates));
         lines.push(format!("# {}\nignored = [{}]\n", tr(m::TEMPLATE_IGNORED), self.ignored.join(", ")));
+        if !self.undecided.is_empty() || outer.is_some_and(|outer| !outer.undecided.is_empty()) {
+            lines.push(format!(
+                "# {}\nundecided = [{}]\n",
+                tr(m::TEMPLATE_UNDECIDED),
+                self.undecided.join(", ")
+            ));
+        }
         lines.push(format!("[{prefix}columns]"));
         lines.extend(self.columns.iter().cloned());
         lines.push(format!("\n# {}\n[{prefix}constants]", tr(m::TEMPLATE_CONSTANTS)));

@@ -51,7 +51,7 @@ pub fn begins_with_name(text: &str) -> bool {
 /// Whether a text begins with the label of a relative, as in "Vợ: Trần Thị Bình".
 pub fn is_about_relative(text: &str) -> bool {
     text.split_once(':').is_some_and(|(label, _)| {
-        matches!(Meaning::of_cell(label).owner.class, Class::Dependent | Class::Head | Class::Companion)
+        matches!(Meaning::of_cell(label).owner.class, Class::Dependent | Class::Head | Class::Relative)
     })
 }
 

@@ -1,4 +1,4 @@
-//! Assigns the subject's columns to the fields of a person, by their headers and their values together.
+//! Assigns the columns of one person to fields, by their headers and their values together.
 
 use dancu_domain::text;
 use dancu_proto::registry::Gender;
@@ -11,7 +11,8 @@ use crate::import::values::{FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN};
 use crate::m;
 
 /// The kinds that have one column and one field.
-pub const PLAIN: [(Kind, &str); 18] = [
+pub const PLAIN: [(Kind, &str); 19] = [
+    (Kind::Death, "physical_status.since"),
     (Kind::Ethnicity, "ethnicity"),
     (Kind::Nationality, "nationalities"),
     (Kind::Household, "residence_file_no"),
@@ -149,7 +150,7 @@ pub fn id_numbers(columns: &mut [Column<'_>]) {
     all.sort_by_key(|at| {
         (!fits(&columns[*at]), columns[*at].meaning.is_doubtful(), columns[*at].meaning.kind)
     });
-    let mut taken: Vec<usize> = Vec::new();
+    let mut has_number = false;
     for at in all {
         let Column { meaning, values, .. } = &columns[at];
         let count = |lengths: &[usize]| lengths.iter().map(|length| values.digits[*length]).sum::<u64>();
@@ -160,18 +161,14 @@ pub fn id_numbers(columns: &mut [Column<'_>]) {
             _ => ("personal_id", old + values.passports),
         };
         let is_shared = foreign > 0 || columns.iter().any(|other| other.has(field));
-        let is_same = |one: &str, other: &str| Some(shapes::personal_id(one)? == shapes::personal_id(other)?);
-        let contradicts =
-            taken.iter().any(|other| values.agree(columns[*other].values, is_same) == Some(false));
         let is_vague = meaning.is(Kind::SomeId) || meaning.is_doubtful();
         // Nine digits may be any number, so a vague header needs personal ids if there is another column.
-        let is_unproven =
-            is_vague && !taken.is_empty() && !values.mostly(|it| shapes::personal_id(it).is_some());
-        if is_unproven || (!fits(&columns[at]) && (is_vague || (is_shared && !taken.is_empty()))) {
+        let is_unproven = is_vague && has_number && !values.mostly(|it| shapes::personal_id(it).is_some());
+        if is_unproven || (!fits(&columns[at]) && (is_vague || (is_shared && has_number))) {
             columns[at].leave(m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT);
-        } else if !contradicts {
+        } else {
             columns[at].take(if is_shared { ID_NUMBER } else { field });
-            taken.push(at);
+            has_number = true;
         }
     }
 }
@@ -223,8 +220,12 @@ fn gender_entry(columns: &[Column<'_>], column: &Column<'_>) -> Option<Detailed>
     let ids = columns.iter().find(|other| other.has("personal_id") || other.has(ID_NUMBER))?;
     let one_is_male =
         |id: &str, code: &str| Some((shapes::personal_id(id)?.gender() == Gender::Male) == (code == "1"));
-    let one = if ids.values.agree(column.values, one_is_male)? { "male" } else { "female" };
-    Some(with_words([("1", one), ("0", opposite(one))]))
+    Some(gender_codes(if ids.values.agree(column.values, one_is_male)? { "male" } else { "female" }))
+}
+
+/// The entry of a column in which 1 stands for this gender, and 0 for the other one.
+pub fn gender_codes(one: &str) -> Detailed {
+    with_words([("1", one), ("0", opposite(one))])
 }
 
 fn is_mark(text: &str) -> bool {
@@ -272,9 +273,24 @@ pub fn plain(columns: &mut [Column<'_>]) {
         let mut all = open(columns, |own| own == kind);
         all.sort_by_key(|at| columns[*at].meaning.is_doubtful());
         for at in all {
-            let is_number =
-                |text: &str| (8..=20).contains(&text.len()) && text.contains(|c: char| c.is_ascii_digit());
+            let is_amount = |text: &str| {
+                shapes::is_figure(text)
+                    && !text.starts_with('0')
+                    && (text.ends_with("000") || text.contains(','))
+            };
+            let is_number = |text: &str| {
+                (8..=20).contains(&text.len())
+                    && text.contains(|c: char| c.is_ascii_digit())
+                    && !is_amount(text)
+            };
             let why = match kind {
+                // Payrolls have amounts under "BHXH".
+                _ if kind.is_number() && !columns[at].values.mostly(is_number) => {
+                    m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT
+                }
+                Kind::Death if !columns[at].values.mostly(|text| shapes::year(text).is_some()) => {
+                    m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT
+                }
                 _ if columns.iter().any(|other| other.has(field)) => m::LAYOUT_COLUMN_DUPLICATE,
                 Kind::FileNumber if !has_roles => m::LAYOUT_COLUMN_UNKNOWN,
                 Kind::HouseholdRole if !columns.iter().any(|it| it.has("residence_file_no")) => {
@@ -282,10 +298,6 @@ pub fn plain(columns: &mut [Column<'_>]) {
                 }
                 Kind::IssuedOn | Kind::IssuedBy | Kind::ExpiresOn if !is_of_card(columns, at) => {
                     m::LAYOUT_COLUMN_OTHER_DOCUMENT
-                }
-                // Payrolls have amounts under "BHXH".
-                _ if kind.is_number() && !columns[at].values.mostly(is_number) => {
-                    m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT
                 }
                 _ => {
                     columns[at].take(field);

@@ -29,17 +29,28 @@ pub struct Roles {
     /// Identity numbers, tokens and birth dates.
     pub keys: Vec<usize>,
     pub others: Vec<usize>,
+    /// Whether a mapping lists the columns. Otherwise the columns beside the table are recognized too.
+    pub is_stated: bool,
 }
 
 impl Roles {
+    /// Whether the column at this position has a role.
+    pub fn has(&self, at: usize) -> bool {
+        [&self.names, &self.keys, &self.others].iter().any(|columns| columns.contains(&at))
+    }
+
     /// The roles that the column headers suggest.
     pub fn of_titles(titles: &[Title]) -> Self {
         let mut roles = Self::default();
         for (at, title) in titles.iter().enumerate() {
             let meaning = Meaning::new(&title.parts);
-            let is_party = (Class::Dependent..=Class::Role).contains(&meaning.owner.class);
+            let is_party = matches!(meaning.owner.class, Class::Role | Class::Dependent);
             match meaning.kind {
                 Some(Kind::Token) => roles.keys.push(at),
+                _ if title.lines.iter().any(|line| Meaning::new(&line.parts).is_name()) => {
+                    roles.names.push(at);
+                    roles.keys.push(at);
+                }
                 _ if title.is_result() || meaning.owner.class == Class::Organization => {}
                 Some(kind) if kind.is_name() => roles.names.push(at),
                 None if is_party && title.parts.len() == 1 => roles.others.push(at),
@@ -183,13 +194,14 @@ impl Form {
     }
 }
 
-/// Whether a cell is a number, a date or a token, even a mistyped one.
+/// Whether a line of a cell is a number, a date or a token, even a mistyped one.
 fn is_key(cell: &Cell) -> bool {
     let Cell::Text(text) = cell else { return true };
-    let text = bare(text);
-    let digits = text.bytes().filter(u8::is_ascii_digit).count();
-    let is_number = digits >= 4 && digits >= text.chars().filter(|c| c.is_alphabetic()).count();
-    (is_number || (text.contains('_') && !text.contains(' '))) && !is_placeholder(text)
+    text.lines().map(bare).any(|text| {
+        let digits = text.bytes().filter(u8::is_ascii_digit).count();
+        let is_number = digits >= 4 && digits >= text.chars().filter(|c| c.is_alphabetic()).count();
+        (is_number || (text.contains('_') && !text.contains(' '))) && !is_placeholder(text)
+    })
 }
 
 /// Whether a text starts with one of these phrases. A text without diacritics is compared without them.

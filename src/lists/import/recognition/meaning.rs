@@ -6,6 +6,7 @@ use unicode_normalization::UnicodeNormalization;
 use super::vocabulary::{self, Class, Kind, Part, Term};
 use crate::import::legacy::Legacy;
 use crate::import::reading::header::Title;
+use crate::import::values::text::without_bullet;
 
 /// The maximum length of a header in bytes. A longer text is a note.
 const MAX_BYTES: usize = 600;
@@ -32,6 +33,10 @@ pub struct Meaning {
     pub part: Option<Part>,
     /// The legacy encoding in which the header is written.
     pub legacy: Option<Legacy>,
+    /// Whether the header says that the value no longer applies, as in "Địa chỉ cũ".
+    pub is_former: bool,
+    /// Whether the header says that the column holds something else than a field of a person, such as an amount or a note.
+    pub is_vetoed: bool,
 }
 
 /// The terms of one cell of a header.
@@ -100,7 +105,7 @@ impl Phrase {
             let has_kind = main.kinds().next().is_some();
             let counts = |term: &Term| match term {
                 Term::Party(class, _) => *class != Class::Organization,
-                Term::Place(_) => true,
+                Term::Place(_) | Term::Former => true,
                 _ => !has_kind,
             };
             main.terms.extend(hints.terms.into_iter().filter(counts));
@@ -114,11 +119,22 @@ impl Phrase {
         let mut phrase = Self::default();
         for term in vocabulary::terms(&words) {
             match term {
-                Ok(term @ (Term::Party(..) | Term::Place(_))) => phrase.terms.push(term),
+                Ok(term @ (Term::Party(..) | Term::Place(_) | Term::Former)) => phrase.terms.push(term),
                 _ if phrase.terms.contains(&Term::Source) => {}
+                // Unknown words before it say what the column holds, so they cannot be told from those for the person.
+                Ok(Term::Someone) if !phrase.unknown.is_empty() => {}
                 Ok(term) => phrase.terms.push(term),
                 Err(word) => phrase.unknown.push(word),
             }
+        }
+        // In "Họ tên bên nữ", the gender tells whose name it is.
+        let is_gender = |kind: &Kind| matches!(kind, Kind::Male | Kind::Female);
+        let genders: Vec<Kind> = phrase.kinds().filter(is_gender).collect();
+        if let [gender] = genders[..]
+            && (!phrase.unknown.is_empty() || phrase.kinds().any(|kind| kind.is_name() || kind.is_id()))
+        {
+            phrase.terms.retain(|term| *term != Term::Kind(gender));
+            phrase.unknown.push(if gender == Kind::Male { "nam" } else { "nu" }.to_owned());
         }
         phrase
     }
@@ -178,10 +194,12 @@ impl Meaning {
         let Some(own) = phrases.first() else { return Self::default() };
         let own_kinds: Vec<Kind> = own.kinds().collect();
         let mentioned: Vec<Kind> = phrases.iter().flat_map(Phrase::kinds).collect();
+        let has = |term: Term| phrases.iter().any(|phrase| phrase.terms.contains(&term));
+        let is_vetoed = own.terms.contains(&Term::Veto);
         let kind = match combined(&own_kinds) {
-            _ if own.terms.contains(&Term::Veto) => None,
+            _ if is_vetoed => None,
             Some(kind) if !kind.needs_group() => Some(kind),
-            _ if !own.unknown.is_empty() || phrases.iter().any(|it| it.terms.contains(&Term::Veto)) => None,
+            _ if !own.unknown.is_empty() || has(Term::Veto) => None,
             Some(kind @ (Kind::Male | Kind::Female)) => Some(kind),
             _ => combined(&mentioned),
         };
@@ -205,7 +223,16 @@ impl Meaning {
         if is_token || kind == Some(Kind::Token) {
             return Self { kind: Some(Kind::Token), ..Self::default() };
         }
-        Self { kind, mentioned, owner, place, part: own.part(), legacy: own.legacy }
+        Self {
+            kind,
+            mentioned,
+            owner,
+            place,
+            part: own.part(),
+            legacy: own.legacy,
+            is_former: has(Term::Former),
+            is_vetoed,
+        }
     }
 
     /// The meaning of a single cell.
@@ -247,7 +274,35 @@ impl Meaning {
 /// How strongly these titles suggest the header of a list of people; 0 if none is recognized.
 pub fn weight(titles: &[Title]) -> usize {
     let own = titles.iter().filter(|title| !title.own().is_empty() && !title.is_result());
-    own.map(|title| Meaning::new(&title.parts).weight()).sum()
+    let of = |title: &Title| Meaning::new(&title.parts).weight();
+    own.map(|title| of(title).max(title.lines.iter().map(of).sum())).sum()
+}
+
+/// The items of a header that lists several things on its lines, as in "- Họ và tên\n- Ngày sinh"; empty for any other header.
+pub fn items(header: &str) -> Vec<&str> {
+    if !header.contains('\n') || header.len() > MAX_BYTES {
+        return Vec::new();
+    }
+    // With bullets, an item may take several lines.
+    let bulleted = ["\n-", "\n+", "\n•", "\n–"].into_iter().find(|bullet| header.contains(bullet));
+    let items: Vec<&str> =
+        header.split(bulleted.unwrap_or("\n")).map(without_bullet).filter(|item| !item.is_empty()).collect();
+    let content = |it: Meaning| {
+        let kind = it.kind.map(|kind| {
+            if kind.is_name() {
+                Kind::FullName
+            } else if kind.is_id() {
+                Kind::Id
+            } else {
+                kind
+            }
+        });
+        (kind, it.place, it.owner)
+    };
+    let mut contents =
+        items.iter().map(|item| Meaning::of_cell(item)).filter(|it| it.weight() > 0).map(content);
+    let first = contents.next();
+    if contents.any(|other| Some(other) != first) { items } else { Vec::new() }
 }
 
 #[cfg(test)]
@@ -286,10 +341,10 @@ mod tests {
     fn headers_say_whose_data_a_column_holds() {
         for (title, class) in [
             ("Số CCCD (nếu chưa có thì ghi số của mẹ)", Class::Unstated),
-            ("Họ tên (mẹ)", Class::Companion),
-            ("Họ tên mẹ học sinh", Class::Companion),
-            ("Thông tin người giám hộ > Số CCCD", Class::Companion),
-            ("Ngày sinh của trẻ", Class::Ward),
+            ("Họ tên (mẹ)", Class::Relative),
+            ("Họ tên mẹ học sinh", Class::Relative),
+            ("Thông tin người giám hộ > Số CCCD", Class::Relative),
+            ("Ngày sinh của trẻ", Class::Role),
             ("Số CCCD người đưa đón", Class::Stranger),
             ("Nơi đăng ký KCB > Tỉnh", Class::Organization),
             ("Nơi cấp > Tỉnh", Class::Organization),

@@ -1,86 +1,68 @@
 //! Recognizes a form without a mapping: what each column holds, whose data it is, and which rows are people.
 //!
 //! A header is translated word by word, so its wording may vary freely. The values of the column must support a header that is
-//! vague or has unknown words. Every column ends up with a field or with the reason why it has none. In doubt, a column is left
-//! out: that is reported, while a column of the wrong person would go unnoticed.
+//! vague or has unknown words. A row holds one or more people, and every column ends up with a person and a field, or with the
+//! reason why it has none. What neither the headers nor the values decide is a *doubt*, which only the user can resolve.
 //!
 //! | module | purpose |
 //! |---|---|
 //! | `vocabulary` | lists the words of headers |
 //! | `meaning` | derives the kind and the owner of a column from its header |
 //! | `shapes` | recognizes values |
-//! | `owners` | selects the person whom the list is about, and sets aside the columns of others |
-//! | `fields`, `addresses` | assign the remaining columns to fields |
+//! | `people` | divides the columns among the people of a row |
+//! | `fields`, `addresses` | assign the columns of one person to fields |
+//! | `corrections` | applies the user's answers |
+//! | `doubts` | finds the columns that need an answer |
 //! | `draft` | writes the result as a mapping |
 //! | `form` | tells the rows of people from the rows of the form |
 //! | `evidence` | looks for people in text that is passed over |
 //! | `strays` | finds the people of a sheet who are not among the rows of its table |
 
 mod addresses;
+pub mod corrections;
+mod doubts;
 pub mod draft;
 pub mod evidence;
 mod fields;
 pub mod form;
 pub mod meaning;
-mod owners;
+mod people;
 pub mod shapes;
 pub mod strays;
 pub mod vocabulary;
 
-use std::collections::BTreeMap;
-
 use dancu_ui::language::Text;
 
-use self::meaning::Meaning;
+pub use self::corrections::Corrections;
+use self::meaning::{Meaning, Owner};
 use self::vocabulary::{Class, Kind};
-use super::columns::{Detailed, FieldPath, ID_NUMBER, TOKEN};
+use super::columns::{Detailed, ID_NUMBER, TOKEN};
 use super::open::Purpose;
-use super::reading::header::{self, Title};
-use super::reading::survey::{self, Survey};
-use super::values::FAMILY_AND_MIDDLE;
+use super::reading::header::Title;
+use super::reading::survey::{self, Slot};
 use crate::m;
-
-/// The user's overrides: a field for each column header. Any other text than a field excludes the column.
-pub type Corrections = BTreeMap<String, String>;
-
-/// The fields that a correction can assign to a column.
-pub fn fields_of_titles() -> impl Iterator<Item = &'static str> {
-    const OWN: [&str; 18] = [
-        "personal_id",
-        "old_id_numbers",
-        "birth_name",
-        FAMILY_AND_MIDDLE,
-        "birth_name.family",
-        "birth_name.middle",
-        "birth_name.given",
-        "birth_date",
-        "gender",
-        "place_of_origin.detail",
-        "birth_place.detail",
-        "birth_registration_place.detail",
-        "permanent_residence.detail",
-        "permanent_residence.unit_code",
-        "current_residence.detail",
-        "relations[0].name",
-        "relations[1].name",
-        "relations[2].name",
-    ];
-    let plain =
-        fields::PLAIN.into_iter().filter(|(kind, _)| *kind != Kind::FileNumber).map(|(_, field)| field);
-    OWN.into_iter().chain([fields::PASSPORT]).chain(plain)
-}
 
 /// A column whose meaning is being decided.
 pub struct Column<'a> {
     /// Its name in a mapping.
     name: String,
-    title: &'a Title,
+    /// Its index among the columns.
+    index: usize,
+    title: Title,
     meaning: Meaning,
+    /// Whom its header mentions. Once the column has a person, its meaning no longer says so.
+    stated: Class,
     values: &'a survey::Column,
+    /// The index of its person.
+    person: usize,
     /// Whether only the values suggest the kind.
     is_guessed: bool,
+    /// Whether the user has decided about it.
+    is_answered: bool,
     /// Its entries in the mapping, or why it has none; `None` while this is undecided.
     choice: Option<Result<Vec<Detailed>, Text>>,
+    /// Why the user must decide about it.
+    pub doubt: Option<Text>,
 }
 
 impl Column<'_> {
@@ -116,6 +98,7 @@ impl Column<'_> {
         match (&self.choice, self.meaning.kind) {
             (Some(choice), _) => choice.as_ref().err().copied(),
             (None, _) if self.title.parts.is_empty() => Some(m::LAYOUT_COLUMN_UNTITLED),
+            (None, None) if self.values.mostly(shapes::is_figure) => Some(m::LAYOUT_COLUMN_FIGURES),
             (None, None | Some(Kind::DatePart)) => Some(m::LAYOUT_COLUMN_UNKNOWN),
             (None, Some(Kind::Birth)) if !self.values.mostly(|text| shapes::year(text).is_some()) => {
                 Some(m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT)
@@ -131,43 +114,81 @@ fn open(columns: &[Column<'_>], is_wanted: impl Fn(Kind) -> bool) -> Vec<usize> 
     (0..columns.len()).filter(is_open).collect()
 }
 
-/// Decides the meaning of each column of a table. There is a title for each column of the survey.
-pub fn infer<'a>(
-    titles: &'a [Title],
-    survey: &'a Survey,
-    purpose: Purpose,
-    corrections: &Corrections,
-) -> Vec<Column<'a>> {
-    let column = |((name, title), values): ((String, &'a Title), &'a survey::Column)| {
+/// Decides the meaning of each column of a table.
+pub fn infer<'a>(slots: Vec<Slot<'a>>, purpose: Purpose, corrections: &Corrections) -> Vec<Column<'a>> {
+    let sampled = slots.partition_point(|slot| slot.position < survey::SAMPLED_COLUMNS);
+    let column = |(index, Slot { name, title, values, .. }): (usize, Slot<'a>)| {
         let mut meaning = Meaning::new(&title.parts);
         meaning.kind = meaning.kind.filter(|kind| *kind != Kind::Token || purpose == Purpose::Check);
         let choice = (title.is_result() && !meaning.is(Kind::Token)).then_some(Err(m::LAYOUT_COLUMN_RESULT));
         meaning.kind = meaning.kind.filter(|_| choice.is_none());
-        Column { name, title, meaning, values, is_guessed: false, choice }
+        let stated = meaning.owner.class;
+        Column {
+            name,
+            index,
+            title,
+            meaning,
+            stated,
+            values,
+            person: 0,
+            is_guessed: false,
+            is_answered: false,
+            choice,
+            doubt: None,
+        }
     };
-    let mut columns: Vec<Column<'a>> =
-        header::names(titles).into_iter().zip(titles).zip(&survey.columns).map(column).collect();
-    let judged = &mut columns[..survey.columns.len().min(titles.len()).min(survey::SAMPLED_COLUMNS)];
-    by_values(judged);
-    owners::attribute(judged);
-    for column in judged.iter_mut().filter(|column| column.values.filled == 0 && !column.title.is_result()) {
-        column.leave(m::LAYOUT_COLUMN_EMPTY);
+    let mut columns: Vec<Column<'a>> = slots.into_iter().enumerate().map(column).collect();
+    let judged = &mut columns[..sampled];
+    by_values(judged, purpose);
+    set_aside(judged);
+    let mut people = people::group(judged);
+    for column in judged.iter_mut().filter(|column| !column.title.is_result()) {
+        if column.values.filled == 0 {
+            column.leave(m::LAYOUT_COLUMN_EMPTY);
+        } else if people[column.person].is(&column.meaning.owner) {
+            column.meaning.owner = Owner::default();
+        }
     }
-    fields::name(judged);
-    fields::birth_date(judged);
-    fields::id_numbers(judged);
-    fields::gender(judged);
-    fields::plain(judged);
-    addresses::assign(judged);
-    correct(&mut columns, corrections);
+    judged.sort_by_key(|column| column.person);
+    for own in judged.chunk_by_mut(|one, other| one.person == other.person) {
+        fields::name(own);
+        fields::birth_date(own);
+        fields::id_numbers(own);
+        fields::gender(own);
+        fields::plain(own);
+        addresses::assign(own);
+    }
+    judged.sort_by_key(|column| column.index);
+    people::order(judged, &mut people);
+    corrections::apply(&mut columns, &mut people, corrections);
+    people::settle(&mut columns, &people, purpose);
+    doubts::raise(&mut columns, purpose);
     columns
 }
 
-/// Gives a kind to the columns whose header has none, if their values leave little doubt.
-fn by_values(columns: &mut [Column<'_>]) {
+/// Gives a kind to the columns whose values leave little doubt.
+fn by_values(columns: &mut [Column<'_>], purpose: Purpose) {
     for at in 0..columns.len() {
-        let Column { title, meaning, values, .. } = &columns[at];
-        if meaning.kind.is_some() || !columns[at].is_open() {
+        let Column { title, meaning, values, stated, .. } = &columns[at];
+        if !columns[at].is_open() {
+            continue;
+        }
+        let is_foreign = meaning.is_vetoed || *stated == Class::Organization;
+        // A driving license has 12 digits too, and a personal id is read as such under the other headers.
+        let is_read_as_number =
+            meaning.kind.is_some_and(|kind| kind.is_number() && kind != Kind::HealthInsurance)
+                && !matches!(stated, Class::Unknown | Class::Organization);
+        let has_ids = values.ids > 0
+            && values.mostly(if is_foreign { shapes::is_certain_id } else { shapes::is_id_number });
+        if has_ids && !is_read_as_number && (meaning.kind.is_none() || purpose == Purpose::Check) {
+            let owner = if *stated == Class::Organization { Owner::default() } else { meaning.owner.clone() };
+            columns[at].is_guessed = !meaning.kind.is_some_and(Kind::is_id);
+            (columns[at].stated, columns[at].meaning) =
+                (owner.class, Meaning { kind: Some(Kind::Id), owner, ..Meaning::default() });
+            continue;
+        }
+        // "Người chết" has names, and not dates of death.
+        if meaning.kind.is_some_and(|kind| kind != Kind::Death) || is_foreign {
             continue;
         }
         let left = at.checked_sub(1).map(|left| &columns[left]).filter(|left| left.meaning.is_name());
@@ -185,47 +206,38 @@ fn by_values(columns: &mut [Column<'_>]) {
                 && values.filled * 2 > left.values.filled
                 && values.mostly(is_given)
         });
-        let is_party = !matches!(meaning.owner.class, Class::Unstated | Class::Unknown | Class::Organization);
         if let Some(owner) = continued.map(|left| left.meaning.owner.clone()) {
             columns[at].meaning = Meaning { kind: Some(Kind::Given), owner, ..Meaning::default() };
         } else if is_ethnicity {
             columns[at].meaning.kind = Some(Kind::Ethnicity);
-        } else if is_party && values.mostly(shapes::is_full_name) {
-            columns[at].meaning.kind = Some(Kind::FullName);
-        } else if meaning.owner.class <= Class::Unknown
-            && meaning.owner.class != Class::Dependent
-            && values.mostly(|text| text.len() == 12 && shapes::personal_id(text).is_some())
-        {
-            columns[at].meaning.kind = Some(Kind::SomeId);
-            columns[at].meaning.owner = meaning::Owner { class: Class::Unknown, name: at.to_string() };
-            columns[at].is_guessed = true;
+        } else if values.mostly(shapes::is_name) {
+            // Two such columns are two people, even if neither has a header.
+            if *stated == Class::Unstated {
+                columns[at].meaning.owner = Owner { class: Class::Unknown, name: at.to_string() };
+            }
+            (columns[at].meaning.kind, columns[at].is_guessed) = (Some(Kind::FullName), true);
         }
     }
 }
 
-/// Applies the user's corrections. A field that the user gives to a column is taken from the column that had it.
-fn correct(columns: &mut [Column<'_>], corrections: &Corrections) {
-    for at in 0..columns.len() {
-        let Some(wanted) = corrections.get(&columns[at].name) else { continue };
-        let Some(field) = fields_of_titles().find(|known| known == wanted) else {
-            columns[at].leave(m::LAYOUT_COLUMN_EXCLUDED);
-            continue;
+/// Sets aside the columns of organizations, and the former values of which the table also has the current ones.
+fn set_aside(columns: &mut [Column<'_>]) {
+    let content = |it: &Column<'_>| {
+        (it.meaning.kind, it.meaning.place.unwrap_or(addresses::USUAL), it.meaning.owner.clone())
+    };
+    for at in open(columns, |_| true) {
+        let column = &columns[at];
+        let is_current = |other: &Column<'_>| {
+            !other.meaning.is_former && other.values.filled > 0 && content(other) == content(column)
         };
-        let overlaps = |own: &str| {
-            let shared = [FAMILY_AND_MIDDLE, super::values::MIDDLE_AND_GIVEN];
-            let is_name_part = |one: &str, other: &str| {
-                shared.contains(&one)
-                    && other.strip_prefix("birth_name.").is_some_and(|part| one.contains(part))
-            };
-            FieldPath::new(own).meets(&FieldPath::new(field))
-                || is_name_part(own, field)
-                || is_name_part(field, own)
-                || (own == ID_NUMBER && field == "personal_id")
-        };
-        for other in columns.iter_mut().filter(|other| other.fields().any(overlaps)) {
-            other.leave(m::LAYOUT_COLUMN_DUPLICATE);
+        if column.stated == Class::Organization {
+            columns[at].leave(m::LAYOUT_COLUMN_ORGANIZATION);
+        } else if column.meaning.is_former
+            && !column.meaning.kind.is_some_and(Kind::is_number)
+            && columns.iter().any(is_current)
+        {
+            columns[at].leave(m::LAYOUT_COLUMN_FORMER);
         }
-        columns[at].take(field);
     }
 }
 

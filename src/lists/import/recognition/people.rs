@@ -1,230 +1,354 @@
-//! Decides who the person of a row is, the *subject*, and sets aside the columns that describe somebody else.
+//! Divides the columns of a table among the people of a row.
 //!
-//! A header may say whose data its column holds. If it does not, the column belongs to the person whose name precedes it. A
-//! personal id encodes a year of birth, so the values can confirm or refute that an id and a birth date belong together.
+//! Each column of names starts a person. Any other column belongs to the person whom its header mentions, or else to the person whose
+//! name precedes it. A personal id encodes a year of birth, so the values can confirm or refute that an id and a birth date belong
+//! together. A number that fits nobody becomes a person of its own, so that it is still looked up, and the user is asked about it.
 
 use dancu_domain::text;
 
 use super::meaning::Owner;
-use super::vocabulary::{Class, FATHER, Kind, MOTHER, SPOUSE};
-use super::{Column, shapes};
+use super::vocabulary::{Class, Kind, RELATIONS};
+use super::{Column, open, shapes};
+use crate::import::columns::{ID_NUMBER, TOKEN};
+use crate::import::open::Purpose;
 use crate::m;
 
-/// The parties that a record has as relations, with their fields.
-const RELATIONS: [(&str, &str); 3] =
-    [(FATHER, "relations[0].name"), (MOTHER, "relations[1].name"), (SPOUSE, "relations[2].name")];
+/// One of the people in each row.
+#[derive(Clone, Default)]
+pub struct Person {
+    owner: Owner,
+    /// The index of the person's first column of names or, without any, of the first column.
+    start: usize,
+    /// Whether the names only repeat those of an earlier person.
+    is_copy: bool,
+    /// Whether the columns were taken from the person to whom they seemed to belong.
+    is_detached: bool,
+}
 
-/// Whether a column holds the names of people. "Tên" may also be the name of a thing.
-fn names_people(column: &Column<'_>) -> bool {
-    match column.meaning.owner.class {
-        _ if !column.meaning.is_name() => false,
-        Class::Organization => false,
-        Class::Unknown if column.meaning.is(Kind::Given) => column.values.mostly(shapes::is_full_name),
-        _ => true,
+impl Person {
+    /// Whether a header that mentions this owner means the person.
+    pub fn is(&self, owner: &Owner) -> bool {
+        self.owner == *owner
+    }
+
+    fn is_relative(&self) -> bool {
+        self.owner.class >= Class::Head
     }
 }
 
-/// Whether a column has a year of birth in it.
-fn dates_birth(column: &Column<'_>) -> bool {
-    column.meaning.kind.is_some_and(|kind| kind.is_id() || kind == Kind::Birth)
+/// Adds a person without a name, and returns its index.
+fn add(people: &mut Vec<Person>, owner: Owner, start: usize) -> usize {
+    people.push(Person { is_detached: owner == Owner::default() && start > 0, owner, start, is_copy: false });
+    people.len() - 1
 }
 
-/// The owner whom the list is about.
-fn subject(columns: &[Column<'_>]) -> Owner {
-    let named = || (0..columns.len()).filter(|at| names_people(&columns[*at]));
-    let rank = |at: &usize| {
-        let owner = &columns[*at].meaning.owner;
-        let mut following =
-            columns[at + 1..].iter().take_while(|it| !names_people(it) || it.meaning.owner == *owner);
-        let has_details = following.any(|it| {
-            dates_birth(it) && (it.meaning.owner == *owner || it.meaning.owner.class == Class::Unstated)
-        });
-        let tier = match owner.class {
-            Class::Unstated => 0,
-            Class::Dependent | Class::Ward => 1,
-            _ if has_details || named().next() == Some(*at) => 2,
-            _ => 3,
-        };
-        (columns[*at].values.filled == 0, tier, owner.class)
-    };
-    let Some(at) = named().min_by_key(rank) else {
-        // A list without names is about the owner of its first number, unless that is somebody's companion.
-        let mut owners = columns.iter().filter(|it| dates_birth(it)).map(|it| &it.meaning.owner);
-        let is_only =
-            |owner: &&Owner| owners.clone().all(|other| other == *owner) && owner.class <= Class::Head;
-        let only = owners.clone().next().filter(is_only).cloned();
-        return only.or_else(|| owners.find(|it| it.class == Class::Ward).cloned()).unwrap_or_default();
-    };
-    let owner = &columns[at].meaning.owner;
-    // A companion is not the subject if the list starts with somebody else, even under an unknown header.
-    let is_somebody = |it: &Column<'_>| {
-        it.meaning.owner != *owner && (dates_birth(it) || it.values.mostly(shapes::is_full_name))
-    };
-    if owner.class >= Class::Head && columns[..at].iter().any(is_somebody) {
-        Owner::default()
-    } else {
-        owner.clone()
-    }
+/// The filled columns of a person.
+fn of<'c, 'v>(columns: &'c [Column<'v>], person: usize) -> impl Iterator<Item = &'c Column<'v>> {
+    columns.iter().filter(move |column| column.person == person && column.values.filled > 0)
 }
 
-/// Whether the years of birth in two columns are mostly the same; `None` if no row has both.
-fn years_agree(one: &Column<'_>, other: &Column<'_>) -> Option<bool> {
-    let year =
-        |text: &str| shapes::personal_id(text).map(|id| id.birth_year()).or_else(|| shapes::year(text));
-    one.values.agree(other.values, |one, other| Some(year(one)? == year(other)?))
+/// What a column holds, without the differences between two ways to state the same thing.
+fn sort(column: &Column<'_>) -> Option<Kind> {
+    Some(match column.meaning.kind? {
+        kind if kind.is_id() => Kind::Id,
+        Kind::Male | Kind::Female if column.values.mostly(|text| shapes::year(text).is_some()) => Kind::Birth,
+        Kind::Male | Kind::Female => Kind::Gender,
+        kind => kind,
+    })
 }
 
-/// The walk over the columns from left to right.
-struct Walk<'c, 'v> {
-    columns: &'c [Column<'v>],
-    subject: Owner,
-    /// The position of the subject's name.
-    name: Option<usize>,
-    /// The other person whose name was the last one so far.
-    other: Option<Owner>,
-    /// The subject's columns so far that have a year of birth.
-    dated: Vec<usize>,
-    /// Those of other people.
-    foreign: Vec<usize>,
+/// Whether a column helps to find a person: it has numbers or birth dates.
+fn is_key(column: &Column<'_>) -> bool {
+    column.values.filled > 0 && sort(column).is_some_and(|kind| kind.is_number() || kind == Kind::Birth)
 }
 
-/// Sets aside every column that is not the subject's, or maps it to a relation.
-pub fn attribute(columns: &mut [Column<'_>]) {
-    let subject = subject(columns);
-    let first = columns.iter().position(names_people);
-    let name =
-        columns.iter().position(|it| names_people(it) && it.meaning.owner == subject && it.values.filled > 0);
-    let other = first.filter(|first| {
-        name.is_some_and(|name| columns[*first].meaning.owner != columns[name].meaning.owner)
-    });
-    let other = other.map(|first| columns[first].meaning.owner.clone()).filter(|it| it.class != Class::Head);
-    let mut walk = Walk { columns, subject, name, other, dated: Vec::new(), foreign: Vec::new() };
-    let own: Vec<bool> = (0..columns.len()).map(|at| walk.is_subjects(at)).collect();
-    let subject = walk.subject;
-    for at in (0..columns.len()).filter(|at| !own[*at]) {
-        let owner = &columns[at].meaning.owner;
-        let is_part =
-            |it: &Column<'_>| it.meaning.is_name() && it.meaning.owner == *owner && it.values.filled > 0;
-        let is_whole = is_part(&columns[at]) && columns.iter().filter(|it| is_part(it)).count() == 1;
-        let relation =
-            RELATIONS.iter().find(|(party, _)| *party == owner.name && owner.class == Class::Companion);
-        let why = match owner.class {
-            Class::Unknown => m::LAYOUT_COLUMN_UNKNOWN_WORDS,
-            Class::Organization => m::LAYOUT_COLUMN_ORGANIZATION,
-            Class::Unstated => m::LAYOUT_COLUMN_AFTER_OTHER_PERSON,
-            _ => m::LAYOUT_COLUMN_OTHER_PERSON,
-        };
-        match relation.filter(|_| is_whole && subject.class <= Class::Head) {
-            Some((_, field)) => columns[at].take(field),
-            None => columns[at].leave(why),
-        }
-    }
-    for column in columns.iter_mut().filter(|it| it.meaning.owner == subject) {
-        column.meaning.owner = Owner::default();
-    }
+/// Whether the years of birth in a column are those of a person's other columns; `None` if nothing shows it.
+fn years_agree(columns: &[Column<'_>], column: &Column<'_>, person: usize) -> Option<bool> {
+    let is_dated = |it: &Column<'_>| matches!(sort(it), Some(Kind::Id | Kind::Birth));
+    let mut others =
+        of(columns, person).filter(|it| is_dated(column) && is_dated(it) && sort(it) != sort(column));
+    others.find_map(|other| column.values.agree(other.values, shapes::is_same_year))
 }
 
-impl Walk<'_, '_> {
-    fn is_subjects(&mut self, at: usize) -> bool {
-        let column = &self.columns[at];
-        let Some(kind) = column.meaning.kind.filter(|_| column.is_open()) else { return true };
-        if names_people(column) {
-            return self.passes_name(at);
-        }
-        let agrees = self.agrees(at);
-        let owner = &column.meaning.owner;
-        let is_named = self.columns.iter().any(|it| names_people(it) && it.meaning.owner == *owner);
-        let is_own = match owner.class {
-            Class::Unstated => self.is_free(at, kind, agrees),
-            _ if *owner == self.subject => true,
-            _ if is_named || kind.is_name() => false,
-            // An id under an unknown header needs the values on its side.
-            _ if column.is_guessed => agrees == Some(true),
-            Class::Ward | Class::Role => {
-                matches!(self.subject.class, Class::Unstated | Class::Unknown) && agrees != Some(false)
+/// Gives each column a person, and returns the people.
+pub fn group(columns: &mut [Column<'_>]) -> Vec<Person> {
+    let mut people = by_names(columns);
+    let (main, unlinked) = by_headers(columns, &mut people);
+    by_evidence(columns, &mut people, main, &unlinked);
+    doubt_interleaved(columns, &people, &unlinked);
+    separate_ids(columns, &mut people);
+    people
+}
+
+/// Finds the people who have a name.
+fn by_names(columns: &mut [Column<'_>]) -> Vec<Person> {
+    let mut people: Vec<Person> = Vec::new();
+    for at in open(columns, Kind::is_name) {
+        let Column { meaning, values, .. } = &columns[at];
+        let continues = |person: &Person| {
+            let is_adjacent = columns[person.start..at].iter().all(|it| it.meaning.is_name());
+            let is_part = meaning.kind > columns[person.start].meaning.kind;
+            if person.owner == meaning.owner {
+                is_adjacent || is_part
+            } else {
+                is_adjacent && meaning.owner.class == Class::Unstated && meaning.kind > Some(Kind::Family)
             }
-            Class::Unknown => {
-                let is_distinct = kind.is_id()
-                    || column.meaning.place.is_some()
-                    || matches!(
-                        kind,
-                        Kind::Birth | Kind::Gender | Kind::SocialInsurance | Kind::HealthInsurance
-                    );
-                is_distinct && agrees != Some(false) && self.is_free(at, kind, agrees)
-            }
-            _ => false,
         };
-        if is_own && dates_birth(column) {
-            self.dated.push(at);
-            self.other = None;
-        } else if dates_birth(column) {
-            self.foreign.push(at);
-        }
-        is_own
-    }
-
-    /// Whether a column of names is the subject's. Another person's name starts that person's columns.
-    fn passes_name(&mut self, at: usize) -> bool {
-        let column = &self.columns[at];
-        let owner = &column.meaning.owner;
-        let is_adjacent = |name: usize| self.columns[name.min(at)..at].iter().all(|it| it.meaning.is_name());
-        let is_same = |name: usize| {
-            let ends_with = |whole: &str, part: &str| {
-                let [whole, part] = [whole, part].map(|name| text::plain(name).collect::<String>());
-                Some(whole.ends_with(&part) || part.contains(&whole))
+        let is_original = |person: &Person| {
+            let is_same = |(own, other): (&str, &str)| {
+                let [own, other] = [own, other].map(|name| text::plain(name).collect::<String>());
+                other.ends_with(&own) || own.starts_with(&other)
             };
-            self.columns[name].values.agree(column.values, ends_with) == Some(true)
+            let mut pairs = values.pairs(columns[person.start].values).peekable();
+            !person.is_relative()
+                && person.owner.class <= meaning.owner.class
+                && pairs.peek().is_some()
+                && pairs.all(is_same)
         };
-        let is_second = self.name.is_some_and(|name| {
-            !is_adjacent(name) && !is_same(name) && column.meaning.kind <= self.columns[name].meaning.kind
-        });
-        let is_own = *owner == self.subject && !is_second;
-        // After the subject's name, the name of the head only tells the household.
-        let is_label =
-            self.name.is_some_and(|name| is_same(name) || (name < at && owner.class == Class::Head));
-        if is_own {
-            self.other = None;
-        } else if !is_label {
-            self.other = Some(owner.clone());
+        if let Some(person) = people.iter().rposition(continues) {
+            columns[at].person = person;
+        } else if meaning.is(Kind::Given) && meaning.is_doubtful() && !values.mostly(shapes::is_name) {
+            // "Tên" may also be the name of a thing.
+            columns[at].meaning.kind = None;
+        } else {
+            let is_copy = people.iter().any(is_original);
+            people.push(Person { owner: meaning.owner.clone(), start: at, is_copy, is_detached: false });
+            columns[at].person = people.len() - 1;
         }
-        is_own
     }
+    people
+}
 
-    /// Whether a column whose header mentions nobody is free of the other person whose name precedes it.
-    fn is_free(&self, at: usize, kind: Kind, agrees: Option<bool>) -> bool {
-        let Some(other) = &self.other else { return true };
-        match kind {
-            Kind::Male | Kind::Female | Kind::Gender => [FATHER, MOTHER].contains(&other.name.as_str()),
-            Kind::Token | Kind::HouseholdRole | Kind::Household | Kind::FileNumber => true,
-            // A family has these in common, but the subject's own columns follow his or her name.
-            Kind::Address | Kind::Ethnicity | Kind::Nationality => other.class >= Class::Head,
-            // The years must be the subject's and nobody else's, and the subject must still lack such a column.
-            _ => {
-                let is_shared =
-                    |other: &usize| years_agree(&self.columns[at], &self.columns[*other]) == Some(true);
-                let is_second =
-                    |own: &usize| self.columns[*own].meaning.is(Kind::Birth) == (kind == Kind::Birth);
-                agrees == Some(true)
-                    && self.name.is_none_or(|name| name < at)
-                    && !self.foreign.iter().any(is_shared)
-                    && !self.dated.iter().any(is_second)
+/// Places the other columns by their headers and positions. Returns the person to whom the row as a whole refers, and the columns
+/// whose headers mention nobody.
+fn by_headers(columns: &mut [Column<'_>], people: &mut Vec<Person>) -> (usize, Vec<usize>) {
+    let named = people.clone();
+    let before = |person: &Person| columns[person.start.checked_sub(1)?].meaning.kind;
+    let has_ids_first = named.len() > 1
+        && named.iter().all(|it| before(it).is_some_and(Kind::is_id) && before(it) == before(&named[0]));
+    let is_led = |first: &Person| {
+        !has_ids_first && columns[..first.start].iter().any(|it| is_key(it) && it.stated <= Class::Unknown)
+    };
+    let leading = match named.iter().position(|person| !person.is_relative()) {
+        Some(person) => person,
+        None if named.first().is_none_or(is_led) => add(people, Owner::default(), 0),
+        None => 0,
+    };
+    let main = named.iter().position(|person| person.owner.class == Class::Unstated).unwrap_or(leading);
+    let mut unlinked = Vec::new();
+    for at in 0..columns.len() {
+        let (column, owner) = (&columns[at], columns[at].meaning.owner.clone());
+        let is_mentioned = |person: &Person| owner.class != Class::Unstated && person.owner == owner;
+        let linked = people
+            .iter()
+            .rposition(|it| is_mentioned(it) && it.start < at)
+            .or_else(|| people.iter().position(is_mentioned));
+        let preceding =
+            |most: Class| named.iter().rposition(|it| it.start < at && !it.is_copy && it.owner.class <= most);
+        let next = named.iter().position(|person| has_ids_first && person.start == at + 1);
+        let previous = at.checked_sub(1).map_or(leading, |left| columns[left].person);
+        let Some(kind) = column.meaning.kind.filter(|_| column.is_open()) else {
+            columns[at].person = previous;
+            continue;
+        };
+        let is_distinct = kind.is_id()
+            || column.meaning.place.is_some()
+            || matches!(
+                kind,
+                Kind::Birth | Kind::Death | Kind::Gender | Kind::SocialInsurance | Kind::HealthInsurance
+            );
+        columns[at].person = match (kind, linked.or(next), owner.class) {
+            _ if kind.is_name() => continue,
+            (Kind::Token | Kind::HouseholdRole | Kind::Household | Kind::FileNumber, ..) => main,
+            (_, Some(person), _) => person,
+            (_, _, Class::Unknown) if !is_distinct => {
+                columns[at].meaning.kind = None;
+                previous
+            }
+            (Kind::IssuedOn | Kind::IssuedBy | Kind::ExpiresOn, _, Class::Unstated)
+                if at > 0 && !columns[at - 1].meaning.is_name() =>
+            {
+                previous
+            }
+            (_, _, Class::Unstated | Class::Unknown) => {
+                unlinked.push(at);
+                preceding(Class::Relative).unwrap_or(leading)
+            }
+            (_, _, Class::Role) => preceding(Class::Unknown).unwrap_or(main),
+            _ => add(people, owner, at),
+        };
+    }
+    (main, unlinked)
+}
+
+/// Reconsiders the columns that only their position gave to somebody other than the main person, who lacks such a column.
+fn by_evidence(columns: &mut [Column<'_>], people: &mut Vec<Person>, main: usize, unlinked: &[usize]) {
+    let content = |column: &Column<'_>| (sort(column), column.meaning.place);
+    let present: Vec<_> = of(columns, main).map(content).collect();
+    let has_keys = of(columns, main).any(is_key);
+    for &at in unlinked {
+        let (column, holder) = (&columns[at], columns[at].person);
+        let Person { owner, start, .. } = &people[holder];
+        if holder == main || owner.class == Class::Unstated || present.contains(&content(column)) {
+            continue;
+        }
+        let follows = people[main].start < *start;
+        let is_label = follows && owner.class == Class::Head;
+        let mut is_mains = match sort(column) {
+            // A family has these in common, and the gender of a parent needs no column.
+            Some(Kind::Address | Kind::Ethnicity | Kind::Nationality) => people[holder].is_relative(),
+            Some(Kind::Gender) => is_label || ["father", "mother"].contains(&owner.name.as_str()),
+            _ => is_label,
+        };
+        if is_key(column) && follows {
+            // The holder has keys of its own if a header says so, or if the main person has such a column already.
+            let is_own = |it: &Column<'_>| !unlinked.contains(&it.index) || present.contains(&content(it));
+            let has_own = of(columns, holder).any(|it| is_key(it) && is_own(it));
+            let agrees = years_agree(columns, column, main);
+            let is_decided = agrees.is_some() || has_own;
+            if !is_decided && !is_label {
+                // Without any key of the main person, all of the holder's columns may be the main person's.
+                let (start, detached) = (*start, add(people, Owner::default(), at));
+                for &other in unlinked {
+                    if other == at || (!has_keys && columns[other].person == holder) {
+                        columns[other].person = detached;
+                    }
+                }
+                columns[if has_keys { at } else { start }].doubt = Some(m::DOUBT_WHOSE);
+                continue;
+            }
+            is_mains =
+                !is_decided || (agrees == Some(true) && years_agree(columns, column, holder) != Some(true));
+        }
+        if is_mains {
+            columns[at].person = main;
+        }
+    }
+}
+
+/// A position says nothing if an earlier person's column stands between a name and the column: "Tên A | Tên B | CCCD A | Giới tính".
+fn doubt_interleaved(columns: &mut [Column<'_>], people: &[Person], unlinked: &[usize]) {
+    let is_compared =
+        |column: &Column<'_>| column.values.filled > 0 && column.meaning.kind.is_some_and(Kind::is_compared);
+    for &at in unlinked {
+        let Person { owner, start, .. } = &people[columns[at].person];
+        let is_earlier = |it: &Column<'_>| {
+            is_compared(it) && it.stated != Class::Unstated && people[it.person].start < *start
+        };
+        if owner.class != Class::Unstated
+            && is_compared(&columns[at])
+            && columns[at.min(*start)..at].iter().any(is_earlier)
+        {
+            columns[at].doubt = Some(m::DOUBT_WHOSE);
+        }
+    }
+}
+
+/// Makes a person of each column of personal ids that contradicts its person's other columns.
+fn separate_ids(columns: &mut [Column<'_>], people: &mut Vec<Person>) {
+    let mut ids = open(columns, Kind::is_id);
+    ids.retain(|at| columns[*at].values.mostly(|text| shapes::personal_id(text).is_some()));
+    ids.sort_by_key(|at| (columns[*at].is_guessed, columns[*at].stated));
+    for (place, &at) in ids.iter().enumerate() {
+        let column = &columns[at];
+        let is_vague = column.is_guessed
+            || (column.stated != Class::Unstated && !people[column.person].is(&column.meaning.owner));
+        let is_same = |one: &str, other: &str| Some(shapes::personal_id(one)? == shapes::personal_id(other)?);
+        let differs = |other: &Column<'_>| match is_vague {
+            true => column.values.pairs(other.values).any(|(one, other)| is_same(one, other) == Some(false)),
+            false => column.values.agree(other.values, is_same) == Some(false),
+        };
+        let is_second =
+            ids[..place].iter().map(|at| &columns[*at]).any(|it| it.person == column.person && differs(it));
+        if is_second || (is_vague && years_agree(columns, column, column.person) == Some(false)) {
+            columns[at].doubt = (!is_second || column.stated != Class::Role).then_some(m::DOUBT_WHOSE);
+            columns[at].person = add(people, Owner::default(), at.max(1));
+        }
+    }
+}
+
+/// Numbers the people, once their columns have fields. The order does not decide who is checked. An import takes the first person, so
+/// a child comes before its mother.
+pub fn order(columns: &mut [Column<'_>], people: &mut Vec<Person>) {
+    let mut order: Vec<usize> = (0..people.len()).collect();
+    order.sort_by_key(|at| {
+        let has_key = of(columns, *at)
+            .any(|it| !it.entries().is_empty() && !it.title.is_result() && (is_key(it) || it.has(TOKEN)));
+        let Person { owner: Owner { class, .. }, is_detached, .. } = people[*at];
+        (
+            !has_key,
+            people[*at].is_relative() || is_detached,
+            class != Class::Unstated,
+            class != Class::Dependent,
+        )
+    });
+    for column in columns {
+        // The tokens that an earlier check added are the first person's.
+        column.person =
+            order.iter().position(|at| *at == column.person && !column.title.is_result()).unwrap_or(0);
+    }
+    *people = order.into_iter().map(|at| people[at].clone()).collect();
+}
+
+/// Whether a person's columns can identify a record. A name needs a full birth date, or a birth year and an address.
+fn is_identifiable(columns: &[Column<'_>], person: usize) -> bool {
+    let has = |test: &dyn Fn(&str) -> bool| of(columns, person).flat_map(Column::fields).any(test);
+    let has_birthday = of(columns, person)
+        .any(|it| it.has("birth_date.day") || (it.has("birth_date") && !it.values.mostly(shapes::is_year)));
+    let has_address = has(&|field| field.contains("residence.") || field.contains("place"));
+    has(&|field| {
+        ["personal_id", "old_id_numbers", ID_NUMBER, TOKEN].contains(&field) || field.ends_with(".number")
+    }) || (has(&|field| field.starts_with("birth_name"))
+        && (has_birthday || (has_address && has(&|field| field.starts_with("birth_date")))))
+}
+
+/// Sets aside the further people who are not read: in a check those who cannot be identified, and in an import all of them. The user
+/// is asked, unless the headers explain why the row mentions them.
+pub fn settle(columns: &mut [Column<'_>], people: &[Person], purpose: Purpose) {
+    let is_among_relatives = people[0].owner.class == Class::Relative;
+    let mut kept = 0;
+    for (index, person) in people.iter().enumerate().skip(1) {
+        let is_wanted = is_identifiable(columns, index)
+            || of(columns, index).any(|it| it.is_answered && !it.entries().is_empty());
+        let own: Vec<usize> = (0..columns.len()).filter(|at| columns[*at].person == index).collect();
+        if is_wanted && purpose == Purpose::Check {
+            kept += 1;
+            own.into_iter().for_each(|at| columns[at].person = kept);
+            continue;
+        }
+        let is_incidental = person.is_copy || (person.is_relative() && !is_among_relatives);
+        let is_principal = is_wanted || person.is_relative() || person.start < people[0].start;
+        let why = if purpose == Purpose::Check {
+            m::LAYOUT_COLUMN_UNIDENTIFIED
+        } else {
+            m::LAYOUT_COLUMN_OTHER_PERSON
+        };
+        let relation = RELATIONS
+            .iter()
+            .find(|(party, _)| *party == person.owner.name && person.is_relative() && is_incidental);
+        for at in own {
+            let relation = relation.filter(|(_, field)| {
+                columns[at].has("birth_name") && !columns.iter().any(|it| it.has(field))
+            });
+            let column = &mut columns[at];
+            column.person = 0;
+            // "Người thu" only says who collected the money.
+            let is_explained = matches!(column.stated, Class::Role | Class::Dependent)
+                || (column.stated == Class::Stranger && column.is_guessed);
+            if !is_incidental
+                && (is_principal || !is_explained)
+                && !column.entries().is_empty()
+                && column.meaning.kind.is_some_and(Kind::is_compared)
+            {
+                column.doubt.get_or_insert(why);
+            }
+            match relation {
+                Some((_, field)) => column.take(field),
+                None if column.meaning.kind.is_none()
+                    || column.why() == Some(m::LAYOUT_COLUMN_EXCLUDED)
+                    || column.values.filled == 0 => {}
+                None => column.leave(why),
             }
         }
-    }
-
-    /// Whether the years of birth in a column are the subject's.
-    fn agrees(&self, at: usize) -> Option<bool> {
-        let column = Some(&self.columns[at]).filter(|it| dates_birth(it))?;
-        // The columns between the subject's name and the next name are the subject's too, even if they come later.
-        let after = self.name.map_or(0, |name| name + 1)..self.columns.len();
-        let block = after.take_while(|at| !names_people(&self.columns[*at]) || self.is_own(*at));
-        let later =
-            block.filter(|other| *other > at && dates_birth(&self.columns[*other]) && self.is_own(*other));
-        self.dated.iter().copied().chain(later).find_map(|other| years_agree(column, &self.columns[other]))
-    }
-
-    fn is_own(&self, at: usize) -> bool {
-        let owner = &self.columns[at].meaning.owner;
-        *owner == self.subject || owner.class == Class::Unstated
     }
 }

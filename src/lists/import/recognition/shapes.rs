@@ -6,6 +6,7 @@ use dancu_domain::identifier::{self, PersonalId};
 use dancu_domain::text;
 use dancu_domain::units::{self, Written};
 use dancu_proto::registry::UnitEdition;
+use dancu_ui::time;
 
 use crate::import::values::{numbers, text::bare, words};
 
@@ -21,6 +22,36 @@ const YEARS: std::ops::RangeInclusive<u32> = 1850..=2099;
 pub fn personal_id(text: &str) -> Option<PersonalId> {
     let digits = numbers::PERSONAL_ID.read(text, true).ok()?;
     PersonalId::parse(&digits).ok().filter(|id| YEARS.contains(&id.birth_year()))
+}
+
+/// Whether a text is a personal id beyond reasonable doubt: it begins with the code of a province, as no amount does, and the year
+/// of birth has begun.
+pub fn is_certain_id(text: &str) -> bool {
+    let is_issued = |id: PersonalId| {
+        units::find(UnitEdition::V63, &text[1..3]).is_some() && id.birth_year() <= time::today().year
+    };
+    text.len() == 12 && text.starts_with('0') && PersonalId::parse(text).is_ok_and(is_issued)
+}
+
+/// Whether a text is such a personal id after a spreadsheet removed its leading zeros, and is neither a round amount nor a running
+/// number.
+pub fn is_id_without_zeros(text: &str) -> bool {
+    let whole = format!("{text:0>12}");
+    (10..12).contains(&text.len())
+        && !text.ends_with("00")
+        && is_certain_id(&whole)
+        && !matches!(&whole[3..5], "00" | "01")
+}
+
+/// Whether two birth dates or personal ids have the same year of birth; `None` if either has none.
+pub fn is_same_year(one: &str, other: &str) -> Option<bool> {
+    let born = |text: &str| personal_id(text).map(|id| id.birth_year()).or_else(|| year(text));
+    Some(born(one)? == born(other)?)
+}
+
+/// Whether a text is a number, such as a running number or an amount.
+pub fn is_figure(text: &str) -> bool {
+    text.chars().all(|c| c.is_ascii_digit() || "., ".contains(c))
 }
 
 /// Whether a text is a personal id, or the number of a CMND or a passport.
@@ -68,10 +99,16 @@ pub fn is_full_name(text: &str) -> bool {
     FAMILIES.split(' ').any(is_family) || (text.is_ascii() && PLAIN.contains(&first))
 }
 
+/// Like [`is_full_name`], but not for the name of a province, such as Hà Nội.
+pub fn is_name(text: &str) -> bool {
+    is_full_name(text)
+        && text.split_whitespace().nth(1).is_some_and(|word| word.starts_with(char::is_uppercase))
+        && !has_province(text)
+}
+
 /// Whether a text is a word or a code for a gender.
 pub fn is_gender(text: &str) -> bool {
-    let text = text::nfc_trimmed(text).to_lowercase();
-    words::usual("gender").iter().any(|(word, _)| *word == text.trim_end_matches('.'))
+    words::usual_value("gender", text).is_some()
 }
 
 /// Whether a text names an ethnicity.

@@ -1,5 +1,5 @@
 //! Finds *strays*: people who are in a sheet but not among the rows of its table. They may be above the header, in a second table,
-//! or in a cell of somebody else's row. Their lines are reported, because nothing else would tell that they were left out.
+//! or in a note in somebody else's row. Their lines are reported, because nothing else would tell that they were left out.
 
 use dancu_domain::text;
 
@@ -32,7 +32,7 @@ pub fn has_other_columns(header: &Header, row: &[&str]) -> bool {
         let (own, other) = (Meaning::new(&title.parts), Meaning::of_cell(cell));
         let is_alike = |test: fn(Kind) -> bool| own.kind.is_some_and(test) && other.kind.is_some_and(test);
         let is_same = (own.kind == other.kind || is_alike(Kind::is_id))
-            && (own.owner == other.owner || own.owner.class.max(other.owner.class) < Class::Stranger);
+            && (own.owner == other.owner || own.owner.class.max(other.owner.class) <= Class::Dependent);
         let matters =
             other.weight() > 0 || header.roles.names.contains(&at) || header.roles.keys.contains(&at);
         matters && !is_same && !title.cells.iter().any(|own| text::plain(own).eq(text::plain(cell)))
@@ -58,50 +58,23 @@ pub fn above(header: &Header, rows: &[(u64, Vec<String>)]) -> Vec<u64> {
     lines
 }
 
-/// What a column may hold besides the person of its row.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Content {
-    /// Nobody, or a relative whom the header mentions.
-    None,
-    /// The names of a second list beside the first.
-    Names,
-    /// Any text.
-    Notes,
-    /// The column has no header, so it may be a part of anything.
-    Untitled,
-}
-
-/// Looks for further people in the rows of people.
+/// Looks for people in the parts of a person's row that are not read as columns.
 pub struct InRows<'h> {
     header: &'h Header,
-    contents: Vec<Content>,
+    /// The positions of the columns that may hold any text.
+    notes: Vec<usize>,
 }
 
 impl<'h> InRows<'h> {
     /// Prepares for the rows below this header.
     pub fn new(header: &'h Header) -> Self {
-        let roles = &header.roles;
-        let meanings: Vec<Meaning> = header.titles.iter().map(|title| Meaning::new(&title.parts)).collect();
-        let first = roles.names.first().and_then(|at| Some((*at, meanings.get(*at)?)));
-        let content = |(at, meaning): (usize, &Meaning)| {
-            let repeats = |(first, name): (usize, &Meaning)| {
-                at > first + 1
-                    && meaning.is_name()
-                    && meaning.kind == name.kind
-                    && meaning.owner == name.owner
-            };
-            match meaning.owner.class {
-                _ if header.is_result(at) || roles.keys.contains(&at) || roles.others.contains(&at) => {
-                    Content::None
-                }
-                _ if first.is_some_and(repeats) => Content::Names,
-                _ if roles.names.contains(&at) => Content::None,
-                _ if header.titles[at].parts.is_empty() => Content::Untitled,
-                Class::Unstated | Class::Unknown => Content::Notes,
-                _ => Content::None,
-            }
+        let is_note = |at: &usize| {
+            let class = Meaning::new(&header.titles[*at].parts).owner.class;
+            !header.is_result(*at)
+                && !header.roles.has(*at)
+                && matches!(class, Class::Unstated | Class::Unknown)
         };
-        Self { header, contents: meanings.iter().enumerate().map(content).collect() }
+        Self { header, notes: (0..header.titles.len()).filter(is_note).collect() }
     }
 
     /// The lines of a person's row that may list somebody else.
@@ -134,25 +107,15 @@ impl<'h> InRows<'h> {
             !own.is_empty() && cell.starts_with(&own)
         };
         let describes = |row: &[&str]| evidence::has_name(row) && evidence::identifies(row);
-        let mut untitled = Vec::new();
-        for (at, cell) in cells.iter().enumerate().filter(|(_, cell)| !cell.is_empty()) {
-            let text = bare(cell.text());
-            let is_person = match self.contents.get(at).copied().unwrap_or(Content::Untitled) {
-                Content::None => false,
-                Content::Names => text.contains(' '),
-                Content::Notes => {
-                    let has_details = text.contains(' ') && text.contains(|c: char| c.is_ascii_digit());
-                    has_details && describes(&[text]) && !evidence::is_about_relative(text)
-                }
-                Content::Untitled => {
-                    untitled.push(cell.shown());
-                    false
-                }
-            };
-            if is_person && !is_own(text) {
-                return true;
-            }
-        }
-        describes(&untitled.iter().map(String::as_str).collect::<Vec<_>>())
+        let is_person = |text: &str| {
+            let has_details = text.contains(' ') && text.contains(|c: char| c.is_ascii_digit());
+            has_details && describes(&[text]) && !evidence::is_about_relative(text) && !is_own(text)
+        };
+        let Header { by, roles, titles, .. } = self.header;
+        let is_unread = |at: &usize| (roles.is_stated || matches!(by, Grid::Delimiter(_))) && !roles.has(*at);
+        let surplus: Vec<String> =
+            (titles.len()..cells.len()).filter(is_unread).map(|at| cells[at].shown()).collect();
+        self.notes.iter().filter_map(|at| cells.get(*at)).any(|cell| is_person(bare(cell.text())))
+            || describes(&surplus.iter().map(String::as_str).collect::<Vec<_>>())
     }
 }

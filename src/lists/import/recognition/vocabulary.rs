@@ -45,6 +45,7 @@ pub enum Kind {
     BloodType,
     Occupation,
     Address,
+    Death,
     /// A day, a month or a year of anything.
     DatePart,
 }
@@ -65,32 +66,49 @@ impl Kind {
         (Self::TaxCode..=Self::DrivingLicense).contains(&self)
     }
 
+    /// Whether a check compares such a value.
+    pub fn is_compared(self) -> bool {
+        use Kind::{
+            DatePart, DrivingLicense, Email, ExpiresOn, FileNumber, IssuedBy, IssuedOn, Occupation, Phone,
+        };
+        !matches!(
+            self,
+            IssuedOn
+                | IssuedBy
+                | ExpiresOn
+                | FileNumber
+                | Email
+                | Phone
+                | DrivingLicense
+                | Occupation
+                | DatePart
+        )
+    }
+
     /// Whether the word means little without the group header above it.
     pub fn needs_group(self) -> bool {
         matches!(self, Self::Male | Self::Female | Self::DatePart)
     }
 }
 
-/// How likely the person whom a header mentions is the person of the row, the most likely first.
+/// Whom a header mentions.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Class {
     /// The header mentions nobody.
     #[default]
     Unstated,
-    /// Somebody's child or dependent.
-    Dependent,
-    /// A child in the care of the agency.
-    Ward,
     /// A word by which agencies call the people on their lists.
     Role,
     /// The header has unknown words, which may or may not mention a person.
     Unknown,
+    /// Somebody's child or dependent.
+    Dependent,
     /// The header mentions a person with unknown words.
     Stranger,
     /// The head of the household.
     Head,
-    /// A person who is listed because of somebody else.
-    Companion,
+    /// A relative, or anyone else who is listed because of another person.
+    Relative,
     Organization,
 }
 
@@ -119,18 +137,24 @@ pub enum Term {
     Source,
     /// The column holds something else than its other words suggest.
     Veto,
+    /// The value no longer applies.
+    Former,
     /// Nothing.
     Filler,
 }
 
-/// The names of the parties that a record has as relations.
-pub const FATHER: &str = "father";
-/// See [`FATHER`].
-pub const MOTHER: &str = "mother";
-/// See [`FATHER`].
-pub const SPOUSE: &str = "spouse";
+/// The parties that a record has as relations, with their fields.
+pub const RELATIONS: [(&str, &str); 4] = [
+    ("father", "relations[0].name"),
+    ("mother", "relations[1].name"),
+    ("wife", "relations[2].name"),
+    ("husband", "relations[2].name"),
+];
 
-const KINDS: [(Kind, &str); 33] = [
+/// The place of a temporary residence, which is read as the current one unless the table has that too.
+pub const TEMPORARY: &str = "temporary_residence";
+
+const KINDS: [(Kind, &str); 34] = [
     (Kind::Token, "token, mã thay thế"),
     (Kind::IssuedOn, "ngày cấp, cấp ngày, date of issue, issue date"),
     (Kind::IssuedBy, "nơi cấp, cơ quan cấp, place of issue"),
@@ -171,15 +195,17 @@ const KINDS: [(Kind, &str); 33] = [
     (Kind::BloodType, "nhóm máu, blood type"),
     (Kind::Occupation, "nghề nghiệp"),
     (Kind::Address, "địa chỉ, nơi cư trú, address"),
+    (Kind::Death, "chết, tử vong, từ trần, ngày mất, năm mất, death"),
     (Kind::DatePart, "ngày, tháng, năm, day, month, year"),
 ];
 
-const PLACES: [(&str, &str); 5] = [
+const PLACES: [(&str, &str); 6] = [
     (
         "permanent_residence",
         "thường trú, hộ khẩu, hktt, đkhktt, đktt, permanent address, permanent residence",
     ),
-    ("current_residence", "nơi ở, chỗ ở, địa chỉ hiện tại, địa chỉ hiện nay, tạm trú, current address"),
+    ("current_residence", "nơi ở, chỗ ở, địa chỉ hiện tại, địa chỉ hiện nay, current address"),
+    (TEMPORARY, "tạm trú"),
     ("place_of_origin", "quê quán, nguyên quán, place of origin"),
     ("birth_place", "nơi sinh, place of birth, birthplace"),
     ("birth_registration_place", "nơi đăng ký khai sinh, nơi khai sinh, nơi cấp giấy khai sinh, đkks"),
@@ -194,10 +220,10 @@ const PARTS: [(Part, &str); 5] = [
 ];
 
 /// Each string lists the synonyms for one party, after its name.
-const PARTIES: [(Class, &str); 19] = [
+const PARTIES: [(Class, &str); 22] = [
     (Class::Dependent, "dependent, người phụ thuộc, npt"),
     (Class::Dependent, "con, cháu"),
-    (Class::Ward, "child, trẻ, trẻ em, bé, học sinh, hs, student, pupil"),
+    (Class::Role, "child, trẻ, trẻ em, bé, học sinh, hs, student, pupil"),
     (
         Class::Role,
         "employee, người lao động, lao động, nlđ, nhân viên, nv, cbnv, công nhân, người nộp thuế, nnt",
@@ -205,23 +231,20 @@ const PARTIES: [(Class, &str); 19] = [
     (Class::Role, "cán bộ, cb, giáo viên, gv, công chức, viên chức"),
     (Class::Role, "member, thành viên, nhân khẩu, hội viên, đoàn viên, đảng viên, người tham gia"),
     (Class::Role, "đối tượng, cử tri, bệnh nhân, người bệnh, người được tiêm, sinh viên, học viên, thí sinh"),
-    (
-        Class::Role,
-        "customer, khách hàng, kh, beneficiary, người hưởng, người thụ hưởng, đơn vị hưởng, chủ tài khoản",
-    ),
+    (Class::Role, "customer, khách hàng, kh"),
+    (Class::Role, "beneficiary, người hưởng, người thụ hưởng, đơn vị hưởng"),
+    (Class::Role, "account holder, chủ tài khoản, chủ tk"),
     (Class::Head, "chủ hộ, head of household"),
-    (Class::Companion, "father, cha, bố, ba"),
-    (Class::Companion, "mother, mẹ"),
-    (Class::Companion, "spouse, vợ, chồng, wife, husband"),
-    (Class::Companion, "parent, cha mẹ, bố mẹ, cha hoặc mẹ, bố hoặc mẹ, phụ huynh, ph, phhs, cmhs"),
-    (Class::Companion, "guardian, giám hộ, ngh, bảo hộ, đỡ đầu, chăm sóc, nuôi dưỡng, đại diện"),
-    (Class::Companion, "relative, người thân, thân nhân, người liên hệ, báo tin, ông, bà"),
-    (Class::Companion, "ủy quyền, nhận thay, lĩnh thay, bảo lãnh"),
-    (Class::Companion, "người ký, người lập, người khai, người kê khai, người giới thiệu, người làm chứng"),
-    (
-        Class::Companion,
-        "gvcn, chủ nhiệm, giáo viên chủ nhiệm, cán bộ thu, nhân viên thu, cán bộ tiêm, bác sĩ",
-    ),
+    (Class::Relative, "father, cha, bố, ba"),
+    (Class::Relative, "mother, mẹ"),
+    (Class::Relative, "wife, vợ, spouse"),
+    (Class::Relative, "husband, chồng"),
+    (Class::Relative, "parent, cha mẹ, bố mẹ, cha hoặc mẹ, bố hoặc mẹ, phụ huynh, ph, phhs, cmhs"),
+    (Class::Relative, "guardian, giám hộ, ngh, bảo hộ, đỡ đầu, chăm sóc, nuôi dưỡng, đại diện"),
+    (Class::Relative, "relative, người thân, thân nhân, người liên hệ, báo tin, ông, bà"),
+    (Class::Relative, "ủy quyền, nhận thay, lĩnh thay, bảo lãnh"),
+    (Class::Relative, "người ký, người lập, người khai, người kê khai, người giới thiệu, người làm chứng"),
+    (Class::Relative, "gvcn, chủ nhiệm, giáo viên chủ nhiệm, cán bộ thu, nhân viên thu, cán bộ tiêm, bác sĩ"),
     (
         Class::Organization,
         "company, công ty, đơn vị, cơ quan, tổ chức, doanh nghiệp, cơ sở, trường, lớp, ngân hàng, bank, chi nhánh, kcb, \
@@ -229,19 +252,21 @@ const PARTIES: [(Class, &str); 19] = [
     ),
 ];
 
-const OTHERS: [(Term, &str); 4] = [
+const OTHERS: [(Term, &str); 5] = [
     (Term::Source, "theo, trên"),
     (Term::Someone, "người, của"),
+    (Term::Former, "cũ, trước đây, trước sáp nhập, old, former, previous"),
     (
         Term::Veto,
         "loại, số lượng, tỷ lệ, tổng, tuổi, tiền, mức đóng, lương, ký, âm lịch, bí danh, tên khác, tên gọi khác, \
-         tên thường gọi, đăng nhập, bộ gd, gd đt, ghi chú",
+         tên thường gọi, tên thường dùng, đăng nhập, bộ gd, gd đt, ghi chú, tài khoản, tk, stk",
     ),
     (
         Term::Filler,
         "số, sổ, mã, thẻ, và, hoặc, hay, về, nơi, đk, đăng ký, khai sinh, thông tin, chung, cá nhân, công dân, \
-         bản thân, đầy đủ, hiện tại, hiện nay, mới, cũ, gắn chip, nếu có, bắt buộc, in hoa, chữ in hoa, viết hoa, \
-         có dấu, không dấu, dương lịch, cụ thể, đẻ, ruột, tncn, gks, hc, x, dd, mm, yyyy, no, number, of, s",
+         bản thân, đầy đủ, hiện tại, hiện nay, mới, new, sau sáp nhập, cuối cùng, gắn chip, nếu có, bắt buộc, \
+         in hoa, chữ in hoa, viết hoa, có dấu, không dấu, dương lịch, cụ thể, đẻ, ruột, tncn, gks, hc, x, dd, \
+         mm, yyyy, no, number, of, s",
     ),
 ];
 

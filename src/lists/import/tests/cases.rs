@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use super::super::Corrections;
 use super::super::columns::Mapping;
 use super::super::open::Input;
 use super::super::source::Source;
@@ -282,7 +283,7 @@ fn ward_export_is_recognised_by_its_titles() {
     let file = folder.path().join("people.csv");
     std::fs::write(&file, export).unwrap();
     let Ok(Input::Table(table)) = Input::open(&file, false) else { panic!("a table") };
-    let guess = table.guess().unwrap_or_else(|e| panic!("{e}"));
+    let guess = table.guess(&Corrections::new()).unwrap_or_else(|e| panic!("{e}"));
     let expected = [
         json!({
             "/personal_id": "075080000401", "/birth_name/given": "TÒNG", "/residence_file_no": "26113000123", "/ethnicity": "01",

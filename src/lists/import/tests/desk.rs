@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 
+use super::super::Corrections;
 use super::super::columns::Mapping;
 use super::super::open::Input;
 use super::super::source::Source;
@@ -18,7 +19,7 @@ pub(super) fn guessed(name: &str, bytes: &[u8]) -> (String, Vec<&'static str>) {
     let file = folder.path().join(name);
     std::fs::write(&file, bytes).unwrap();
     let Ok(Input::Table(table)) = Input::open(&file, false) else { panic!("{name} is a table") };
-    let guess = table.guess().unwrap_or_else(|e| panic!("{name}: {e}"));
+    let guess = table.guess(&Corrections::new()).unwrap_or_else(|e| panic!("{name}: {e}"));
     let columns = guess.layout.sheets.iter().flat_map(|sheet| &sheet.columns);
     (guess.text, columns.filter_map(|column| column.why).map(Text::english).collect())
 }

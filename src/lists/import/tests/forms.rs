@@ -10,14 +10,14 @@ use super::cases::{USUAL, check};
 use super::desk::{check_guessed, guessed, remarks};
 use crate::import::{Corrections, Layout, NoteKind, Reading, Skipped, Source};
 
-fn corrected(bytes: &[u8], corrections: &Corrections) -> (Layout, Vec<Reading>) {
+pub(super) fn corrected(bytes: &[u8], corrections: &Corrections) -> (Layout, Vec<Reading>) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, bytes).unwrap();
     let mut source = Source::for_check(file.path(), None, corrections).unwrap_or_else(|e| panic!("{e}"));
     let reader = source.reader();
     let rows = std::iter::from_fn(|| source.next_row().unwrap());
     let readings: Vec<Reading> =
-        rows.map(|row| reader.read(&row).map_err(|why| why.detail).unwrap()).collect();
+        rows.map(|row| reader.read(&row).map_err(|why| why.detail).unwrap().remove(0)).collect();
     let layout = source.layout().clone();
     assert_eq!(layout.sheets.iter().map(|sheet| sheet.rows).sum::<u64>(), readings.len() as u64);
     for column in layout.sheets.iter().flat_map(|sheet| &sheet.columns) {
@@ -91,7 +91,7 @@ fn patched(workbook: &[u8], old: &str, new: &str) -> Vec<u8> {
 const CHILD: &str = "Bùi Minh Khôi, 2018-03-09, 001218000111";
 
 #[test]
-fn columns_of_another_person_are_never_the_subjects() {
+fn columns_of_two_people_are_never_mixed() {
     #[rustfmt::skip]
     expect(&[
         // Group headers, in the row above the headers or beside them.
@@ -102,7 +102,6 @@ fn columns_of_another_person_are_never_the_subjects() {
         // Only the order of the columns says whose they are.
         ("Họ và tên|Ngày sinh|Họ tên mẹ|Năm sinh|Số CCCD\nBùi Minh Khôi|09/03/2018|Đỗ Thị Nga|1992|001192000333", &["Bùi Minh Khôi, 2018-03-09"]),
         ("Họ và tên|Ngày sinh|Họ tên vợ|Năm sinh|Số CCCD\nBùi Văn Lộc|01/02/1992|Đỗ Thị Nga|1992|001192000333", &["Bùi Văn Lộc, 1992-02-01"]),
-        ("Họ và tên|Người đưa đón|Số CCCD\nBùi Minh Khôi|Đỗ Thị Nga|001192000333", &["Bùi Minh Khôi"]),
         ("Họ tên chủ hộ|Số CCCD|Họ tên thành viên|Ngày sinh|Số CCCD\nBùi Văn Lộc|001060000222|Bùi Minh Khôi|09/03/2018|001218000111", &[CHILD]),
         // The year in the id shows that it is the child's.
         ("Họ và tên|Ngày sinh|Họ tên mẹ|Năm sinh|Số định danh\nBùi Minh Khôi|09/03/2018|Đỗ Thị Nga|1992|001218000111", &[CHILD]),
@@ -110,8 +109,6 @@ fn columns_of_another_person_are_never_the_subjects() {
         ("Họ và tên người nộp thuế là người lao động tại tổ chức trả thu nhập|MST của người nộp thuế|Họ và tên người phụ thuộc|\
           Ngày sinh người phụ thuộc|Loại giấy tờ|Số giấy tờ|Quan hệ với người nộp thuế\n\
           Đỗ Thị Nga|8012345678|Bùi Minh Khôi|09/03/2018|CCCD|001218000111|Con", &[CHILD]),
-        // The child's header is unknown, which does not make the mother the subject.
-        ("Mầm non|Họ tên mẹ|CCCD mẹ\nBùi Minh Khôi|Đỗ Thị Nga|001192000333", &[""]),
         // A list of nobody but heads of households.
         ("Họ và tên chủ hộ|Năm sinh|Số CCCD|Cán bộ rà soát\nBùi Văn Lộc|1960|001060000222|Đỗ Thị Nga", &["Bùi Văn Lộc, 1960, 001060000222"]),
         ("Họ và tên|Số CCCD|Mã số thuế đơn vị|Địa chỉ công ty\nBùi Văn Lộc|001060000222|0101234567|Phường Bạch Mai, Hà Nội", &["Bùi Văn Lộc, 001060000222"]),
@@ -314,7 +311,7 @@ fn results_of_an_earlier_check_are_not_read() {
 
 #[test]
 fn corrections_override_the_inferred_columns() {
-    let text = "Họ tên|Họ tên mẹ|Số thẻ|Năm sinh mẹ|Giới tính\nLê An|Đỗ Thị Nga|001192000333|1992|Nam";
+    let text = "Họ tên|CCCD|Họ tên mẹ|Số thẻ|Năm sinh mẹ|Giới tính\nLê An|001218000111|Đỗ Thị Nga|001192000333|1992|Nam";
     let corrections = [("Họ tên mẹ", "birth_name"), ("Số thẻ", "personal_id"), ("Giới tính", "nothing")];
     let corrections =
         corrections.iter().map(|(column, field)| ((*column).to_owned(), (*field).to_owned())).collect();

@@ -2,12 +2,14 @@
 //! row is converted to, and that invalid mappings are rejected. Further tests are in submodules:
 //!
 //! * `cases.rs`, `desk.rs` and `workbooks.rs`: realistic files, with the expected result of each row.
+//! * `doubts.rs`: the columns about which the user is asked.
 //! * `forms.rs`: the forms of agencies, read without a mapping.
 //! * `source.rs`: splitting JSON files into chunks.
 //! * `strays.rs`: people outside the rows of a table.
 
 mod cases;
 mod desk;
+mod doubts;
 mod forms;
 mod source;
 mod strays;

@@ -15,7 +15,7 @@ fn imported(name: &str, bytes: &[u8]) -> (bool, String) {
     let file = folder.path().join(name);
     std::fs::write(&file, bytes).unwrap();
     let mut job = Job { file, mapping: None, chunk: 500, name: None, rejects: None };
-    infer_mapping(&mut job).unwrap();
+    infer_mapping(&mut job, false).unwrap();
     let (_, tally) = check(&job).unwrap();
     (tally.json("")["may_miss_people"] == false, tally.remarks())
 }
@@ -89,9 +89,13 @@ fn headings_and_signatures_are_not_reported() {
 }
 
 #[test]
-fn second_person_in_a_row_is_reported() {
-    expect(&[&format!("{HEADER}|{HEADER}"), &format!("{AN}|2|{EM}|")], 1, &[2]);
-    expect(&[HEADER, &format!("{AN}||{EM}")], 1, &[2]);
+fn second_person_in_a_row_is_read_or_reported() {
+    let beside = format!("{HEADER}\n{AN}||{EM}");
+    expect_in("list.csv", beside.as_bytes(), &beside, 1, &[2]);
+    for text in [beside, format!("{HEADER}|{HEADER}\n{AN}|2|{EM}|")] {
+        let layout = read(book(&[("DS", grid(&text, ""))])).0;
+        assert!(layout.sheets[0].people().len() == 2 && layout.sheets[0].missed_lines.is_empty(), "{text}");
+    }
     expect(&[HEADER, &format!("{AN}Hoàng Văn Em, 07/05/1964")], 1, &[2]);
     expect(&[&format!("{HEADER}|Họ tên cha|Năm sinh|Số CCCD"), &format!("{AN}|{EM}")], 1, &[]);
 }

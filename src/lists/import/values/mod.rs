@@ -45,7 +45,7 @@ pub struct Reader {
     /// The mapping's words and their values. The keys are normalized by [`plain`].
     words: BTreeMap<String, String>,
     /// The built-in words for this field, and their values.
-    usual: Vec<(&'static str, &'static str)>,
+    usual: words::Usual,
     /// Whether to restore leading zeros that a spreadsheet removed.
     lost_zeros: bool,
 }
@@ -151,7 +151,7 @@ impl Reader {
 
     /// Disables the built-in words, so that only the mapping's words apply.
     pub fn forget_usual_words(&mut self) {
-        self.usual.clear();
+        self.usual = words::Usual::default();
     }
 
     /// The value that a word stands for.
@@ -160,9 +160,7 @@ impl Reader {
             return None;
         }
         let text = plain(text);
-        let bare = text.trim_end_matches('.');
-        let usual = || self.usual.iter().find(|(known, _)| *known == bare).map(|(_, word)| *word);
-        self.words.get(&text).map(String::as_str).or_else(usual)
+        self.words.get(&text).map(String::as_str).or_else(|| self.usual.value(&text))
     }
 
     /// Applies the survey of the column, if it contains codes of units.
@@ -252,7 +250,8 @@ impl Reader {
             (Some(separator), _) => cell.split(separator).collect(),
             (None, Item::Phone) => cell.split([';', '/', ',', '\n']).collect(),
             (None, Item::IdNumber) if !text::is_unknown(cell) => cell.split([';', '/', '\n']).collect(),
-            (None, _) => vec![cell],
+            (None, Item::Name) => vec![cell],
+            (None, _) => cell.lines().collect(),
         };
         let mut values = Vec::new();
         for item_text in items.into_iter().map(text::bare).filter(|text| !text.is_empty()) {

@@ -39,6 +39,16 @@ pub fn bare(cell: &str) -> &str {
     }
 }
 
+/// A line without the bullet before it.
+pub fn without_bullet(line: &str) -> &str {
+    line.trim().trim_start_matches(['-', '+', '•', '–']).trim_start()
+}
+
+/// The lines of a cell that has a value on each line. A bullet alone stands for a missing value, and a blank line for nothing.
+pub fn lines(cell: &str) -> impl Iterator<Item = &str> {
+    cell.lines().filter(|line| !line.trim().is_empty()).map(without_bullet)
+}
+
 /// Whether a cell means that the value is unknown.
 pub fn is_unknown(cell: &str) -> bool {
     cell.chars().count() <= 20 && UNKNOWN.contains(&cell.to_lowercase().as_str())

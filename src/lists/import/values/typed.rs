@@ -2,7 +2,7 @@
 //! Examples are `17/05/1990`, `nữ` (female), `chủ hộ` (head of household) and full names. This module also resolves addresses
 //! from the names of their administrative units, such as the commune and the province.
 
-use dancu_domain::units::{self, Unit};
+use dancu_domain::units::{self, Unit, Written};
 use dancu_proto::registry::{Address, UnitEdition};
 use dancu_ui::json::{Kind, kind_at};
 use dancu_ui::language::Message;
@@ -41,13 +41,18 @@ pub fn address(text: &str) -> Result<Address, Message> {
     if last.contains('@') {
         return Ok(at(by_code(last.trim())?, detail.trim().to_owned()));
     }
+    let shown =
+        |units: &[&Unit]| units.iter().take(SHOWN).map(|unit| described(unit)).collect::<Vec<_>>().join("; ");
     match units::addressed(text, UnitEdition::Unspecified) {
         Ok(found) => Ok(at(found.unit, found.rest)),
-        Err(several) if several.is_empty() => Err(m::ADDRESS_UNKNOWN_COMMUNE.into()),
-        Err(several) => {
-            let shown = several.iter().take(SHOWN).map(|unit| described(unit)).collect::<Vec<_>>();
-            Err(m::AddressAmbiguous { units: shown.join("; ") }.into())
-        }
+        Err(several) if several.is_empty() => Err(match &units::resembling(text)[..] {
+            [] if units::named(text, UnitEdition::Unspecified, Written::Now).is_some() => {
+                m::ADDRESS_UNKNOWN_IN_PROVINCE.into()
+            }
+            [] => m::ADDRESS_UNKNOWN_COMMUNE.into(),
+            similar => m::AddressMisspelled { units: shown(similar) }.into(),
+        }),
+        Err(several) => Err(m::AddressAmbiguous { units: shown(&several) }.into()),
     }
 }
 
@@ -116,6 +121,9 @@ mod tests {
         {
             assert!(found(wrong).is_err(), "{wrong}");
         }
+        let misspelled = found("phường Hoàn Kiếmm, Hà Nội").unwrap_err().english();
+        assert!(misspelled.contains("did you mean") && misspelled.contains("00070@v34"), "{misspelled}");
+        assert!(!found("phường Chưa Từng Có, Hà Nội").unwrap_err().english().contains("with its province"));
         let several = found("xã Tân Tiến").unwrap_err().english();
         assert!(several.starts_with("several units") && several.contains("@v34"), "{several}");
     }

@@ -2,6 +2,7 @@
 //! more words in the import settings (the mapping file).
 
 use dancu_domain::matching::{STATELESS, UNDETERMINED_NATIONALITY, ethnicity_named};
+use dancu_domain::text::nfc_trimmed;
 use dancu_ui::language::Text;
 
 use crate::m;
@@ -37,6 +38,21 @@ const MARITAL: Words = &[
 
 const VIET_NAM: (&str, &str) = ("VN", "việt nam, viet nam, vietnam, vn");
 
+/// The alpha-3 and the alpha-2 code of each country in ISO 3166-1, and the usual ones for Kosovo.
+const COUNTRIES: &str = "\
+    ABWAW AFGAF AGOAO AIAAI ALAAX ALBAL ANDAD AREAE ARGAR ARMAM ASMAS ATAAQ ATFTF ATGAG AUSAU AUTAT AZEAZ BDIBI BELBE BENBJ BESBQ \
+    BFABF BGDBD BGRBG BHRBH BHSBS BIHBA BLMBL BLRBY BLZBZ BMUBM BOLBO BRABR BRBBB BRNBN BTNBT BVTBV BWABW CAFCF CANCA CCKCC CHECH \
+    CHLCL CHNCN CIVCI CMRCM CODCD COGCG COKCK COLCO COMKM CPVCV CRICR CUBCU CUWCW CXRCX CYMKY CYPCY CZECZ DEUDE DJIDJ DMADM DNKDK \
+    DOMDO DZADZ ECUEC EGYEG ERIER ESHEH ESPES ESTEE ETHET FINFI FJIFJ FLKFK FRAFR FROFO FSMFM GABGA GBRGB GEOGE GGYGG GHAGH GIBGI \
+    GINGN GLPGP GMBGM GNBGW GNQGQ GRCGR GRDGD GRLGL GTMGT GUFGF GUMGU GUYGY HKGHK HMDHM HNDHN HRVHR HTIHT HUNHU IDNID IMNIM INDIN \
+    IOTIO IRLIE IRNIR IRQIQ ISLIS ISRIL ITAIT JAMJM JEYJE JORJO JPNJP KAZKZ KENKE KGZKG KHMKH KIRKI KNAKN KORKR KWTKW LAOLA LBNLB \
+    LBRLR LBYLY LCALC LIELI LKALK LSOLS LTULT LUXLU LVALV MACMO MAFMF MARMA MCOMC MDAMD MDGMG MDVMV MEXMX MHLMH MKDMK MLIML MLTMT \
+    MMRMM MNEME MNGMN MNPMP MOZMZ MRTMR MSRMS MTQMQ MUSMU MWIMW MYSMY MYTYT NAMNA NCLNC NERNE NFKNF NGANG NICNI NIUNU NLDNL NORNO \
+    NPLNP NRUNR NZLNZ OMNOM PAKPK PANPA PCNPN PERPE PHLPH PLWPW PNGPG POLPL PRIPR PRKKP PRTPT PRYPY PSEPS PYFPF QATQA REURE ROURO \
+    RUSRU RWARW SAUSA SDNSD SENSN SGPSG SGSGS SHNSH SJMSJ SLBSB SLESL SLVSV SMRSM SOMSO SPMPM SRBRS SSDSS STPST SURSR SVKSK SVNSI \
+    SWESE SWZSZ SXMSX SYCSC SYRSY TCATC TCDTD TGOTG THATH TJKTJ TKLTK TKMTM TLSTL TONTO TTOTT TUNTN TURTR TUVTV TWNTW TZATZ UGAUG \
+    UKRUA UMIUM URYUY USAUS UZBUZ VATVA VCTVC VENVE VGBVG VIRVI VNMVN VUTVU WLFWF WSMWS YEMYE ZAFZA ZMBZM ZWEZW XKXXK";
+
 const NATIONALITIES: Words = &[
     VIET_NAM,
     (STATELESS, "không quốc tịch, không có quốc tịch, khong quoc tich, stateless, xxa"),
@@ -49,8 +65,8 @@ const NATIONALITIES: Words = &[
 
 const BLOOD: Words = &[("a", "a"), ("b", "b"), ("ab", "ab"), ("o", "o"), ("unknown", "không rõ")];
 
-/// The built-in words for the field at `path`, each with its value.
-pub fn usual(path: &str) -> Vec<(&'static str, &'static str)> {
+/// The built-in words for the field at `path`.
+pub fn usual(path: &str) -> Usual {
     let values = match path.rsplit(['.', '[']).next().unwrap_or_default() {
         "gender" => GENDERS,
         "household_role" => ROLES,
@@ -60,7 +76,53 @@ pub fn usual(path: &str) -> Vec<(&'static str, &'static str)> {
         "blood_type" => BLOOD,
         _ => &[],
     };
-    values.iter().flat_map(|(value, words)| words.split(", ").map(move |word| (word, *value))).collect()
+    let words = values.iter().flat_map(|(value, words)| words.split(", ").map(move |word| (word, *value)));
+    Usual { words: words.collect(), has_countries: values.contains(&VIET_NAM) }
+}
+
+/// The value that a text stands for in the field at `path`.
+pub fn usual_value(path: &str, text: &str) -> Option<&'static str> {
+    usual(path).value(&nfc_trimmed(text).to_lowercase())
+}
+
+/// The alpha-2 code of the country with this alpha-2 or alpha-3 code.
+pub fn country(code: &str) -> Option<&'static str> {
+    let mut codes = COUNTRIES.split(' ').map(|both| both.split_at(3));
+    codes
+        .find(|(long, short)| code.eq_ignore_ascii_case(long) || code.eq_ignore_ascii_case(short))
+        .map(|(_, short)| short)
+}
+
+/// The built-in words of one field.
+#[derive(Default)]
+pub struct Usual {
+    words: Vec<(&'static str, &'static str)>,
+    has_countries: bool,
+}
+
+impl Usual {
+    /// Whether the field has no such words.
+    pub fn is_empty(&self) -> bool {
+        self.words.is_empty()
+    }
+
+    /// The value of a lowercase text, which may be a code and a label: `m - nam`. A numeric code does not count, because other
+    /// lists have other codes. Any other code must not contradict its label.
+    pub fn value(&self, text: &str) -> Option<&'static str> {
+        let known = |text: &str| {
+            let text = text.trim().trim_end_matches('.');
+            let word = self.words.iter().find(|(word, _)| *word == text).map(|(_, value)| *value);
+            word.or_else(|| self.has_countries.then(|| country(text)).flatten())
+        };
+        known(text).or_else(|| {
+            let (code, label) =
+                text.split_once(['-', '–', ':']).filter(|(code, _)| code.trim().len() <= 3)?;
+            match (known(code).filter(|_| code.contains(char::is_alphabetic)), known(label)) {
+                (Some(code), Some(label)) => (code == label).then_some(code),
+                (code, label) => label.or(code.filter(|_| self.has_countries)),
+            }
+        })
+    }
 }
 
 /// Examples of valid words for the field at `path`, for error messages; empty if there are none.
@@ -100,9 +162,28 @@ mod tests {
     fn examples_are_usual_words() {
         for field in ["gender", "household_role", "marital_status", "blood_type"] {
             for word in examples(field).to_lowercase().split(", ") {
-                assert!(usual(field).iter().any(|(known, _)| *known == word), "{word}");
+                assert!(usual_value(field, word).is_some(), "{word}");
             }
         }
+    }
+
+    #[test]
+    fn codes_are_read_with_and_without_their_labels() {
+        for (field, text, value) in [
+            ("gender", "M - Nam", Some("male")),
+            ("gender", "1-Nữ", Some("female")),
+            ("gender", "M - Nữ", None),
+            ("gender", "1 - Khác", None),
+            ("blood_type", "A-", None),
+            ("nationalities", "VNM - Viet Nam", Some("VN")),
+            ("nationalities", "VNM", Some("VN")),
+            ("nationalities", "kor - Korea", Some("KR")),
+            ("nationalities", "USA - Việt Nam", None),
+            ("nationalities", "TQ", None),
+        ] {
+            assert_eq!(usual_value(field, text), value, "{text}");
+        }
+        assert!(COUNTRIES.split(' ').all(|codes| codes.len() == 5));
     }
 
     #[test]

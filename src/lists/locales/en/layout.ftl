@@ -11,11 +11,13 @@ layout-sheet-results = it is the summary of an earlier check
 ## Why a column is not used
 
 layout-column-unknown = the header is not recognized
-layout-column-unknown-words = the header is only partly recognized, and the column may not describe this person
 layout-column-untitled = the column has no header
 layout-column-empty = the column is empty
 layout-column-other-person = the column describes another person
-layout-column-after-other-person = the column seems to describe another person, whose name stands before it
+layout-column-figures = the column has running numbers, codes or amounts
+layout-column-unidentified = the column describes a further person, whom the list does not identify by a number or a full birth date
+layout-column-former = the column has a former value, and another column has the current one
+layout-column-replaced = you gave its field to another column
 layout-column-organization = the column describes an organization
 layout-column-other-document = the column describes another document than the identity card
 layout-column-duplicate = another column is used for the same field

@@ -1,7 +1,7 @@
 ## Invalid mappings
 
 mapping-invalid = { $file }: { $cause }; see dancu import --help
-mapping-invalid-entry = expected a field, a list of fields, or {"{"} field, dates, words, separator, filled {"}"}
+mapping-invalid-entry = expected a field, a list of fields, or {"{"} field, dates, words, separator, filled, person {"}"}
 mapping-unknown-field = a person has no field { $field }
 mapping-composite-field = { $field } has fields of its own: name one of them
 mapping-duplicate-field = columns { $first } and { $second } both say what { $field } is
@@ -13,6 +13,9 @@ mapping-dates-not-allowed = dates are for fields that hold a date
 mapping-separator-not-allowed = a separator is for fields that hold a list
 mapping-invalid-date-pattern = { $pattern } is not a date pattern: dd, mm and yyyy, as in "dd/mm/yyyy"
 mapping-no-date-pattern = dates must name a pattern
+mapping-invalid-person = the people of a row are numbered from 1
+mapping-several-people = an import reads one person from each row: remove the entries that have `person`
+mapping-invalid-answer = { $answer } is not an answer: expected "ignored", "confirmed" or a field such as "birth_date"
 
 ## Mappings that do not match the table
 
@@ -43,6 +46,7 @@ inferred-no-province-brief = some rows name no province
 template-title = The columns of { $file }, recognised by their titles. Review and correct this file, then use it for the import.
 template-see-help = dancu import --help shows all that a mapping can say.
 template-ignored = Columns that are not imported.
+template-undecided = Nothing is imported until this list is empty. Move each column to `[columns]` or to `ignored`.
 template-constants = The same in every row that has something for it.
 template-sheets = These sheets list people. Remove those that are not to be imported.
 template-hidden-rows = Some rows are hidden in the sheet. To leave them out, take away the first sign here:

@@ -11,6 +11,7 @@ row-cell-count = { $found } cells instead of { $expected }: a delimiter is missi
 row-conflicting-columns = this column and another one say different things of { $field }: mark one of them
 row-placeholder-number = stands for a number that the person does not have: leave it out
 row-issued-in-future = must not lie in the future
+row-no-gender = the table has no column for the gender, and the row has no personal ID that encodes it: add either
 row-too-many-unnumbered = an import takes { $max } people without a personal id: divide the file
 row-duplicate-unnumbered = an earlier line has a person with the same name, birth date and gender, and neither has a personal id: add the ids, or this person by dancu person create
 

@@ -11,11 +11,13 @@ layout-sheet-results = là bản tổng hợp của lần đối chiếu trướ
 ## Why a column is not used
 
 layout-column-unknown = không nhận ra tên cột
-layout-column-unknown-words = chỉ nhận ra một phần tên cột, và cột có thể không nói về người này
 layout-column-untitled = cột không có tên
 layout-column-empty = cột để trống
 layout-column-other-person = cột ghi thông tin của người khác
-layout-column-after-other-person = cột có vẻ ghi thông tin của người khác, có tên ở cột phía trước
+layout-column-figures = cột ghi số thứ tự, mã hoặc số tiền
+layout-column-unidentified = cột ghi một người khác mà danh sách không nêu số giấy tờ hay ngày sinh đầy đủ
+layout-column-former = cột ghi thông tin cũ, còn thông tin hiện nay ở cột khác
+layout-column-replaced = bạn đã chọn cột khác cho mục này
 layout-column-organization = cột ghi thông tin của một tổ chức
 layout-column-other-document = cột nói về giấy tờ khác, không phải thẻ căn cước
 layout-column-duplicate = đã dùng cột khác cho cùng mục này

@@ -1,7 +1,7 @@
 ## Invalid mappings
 
 mapping-invalid = { $file }: { $cause }; xem `dancu import --help`
-mapping-invalid-entry = cần một mục, một danh sách mục, hoặc `{"{"} field, dates, words, separator, filled {"}"}`
+mapping-invalid-entry = cần một mục, một danh sách mục, hoặc `{"{"} field, dates, words, separator, filled, person {"}"}`
 mapping-unknown-field = hồ sơ không có mục { $field }
 mapping-composite-field = { LOOKUP($field) } gồm nhiều mục: hãy nêu một mục
 mapping-duplicate-field = các cột { $first } và { $second } cùng nêu { LOOKUP($field) }
@@ -13,6 +13,9 @@ mapping-dates-not-allowed = `dates` chỉ dùng cho mục ghi ngày
 mapping-separator-not-allowed = `separator` chỉ dùng cho mục ghi danh sách
 mapping-invalid-date-pattern = { $pattern } không phải là dạng ngày: hãy dùng `dd`, `mm` và `yyyy`, ví dụ "`dd/mm/yyyy`"
 mapping-no-date-pattern = `dates` phải nêu một dạng ngày
+mapping-invalid-person = những người trong một dòng được đánh số từ 1
+mapping-several-people = mỗi dòng chỉ nhập được một người: hãy bỏ các cột có `person`
+mapping-invalid-answer = { $answer } không phải là câu trả lời: cần `ignored`, `confirmed` hoặc một mục như `birth_date`
 
 ## Mappings that do not match the table
 
@@ -43,6 +46,7 @@ inferred-no-province-brief = có dòng không ghi tên tỉnh
 template-title = Các cột của { $file }, nhận biết theo tên cột. Hãy xem lại và sửa tệp này rồi dùng để nhập.
 template-see-help = `dancu import --help` nêu mọi điều có thể ghi ở đây.
 template-ignored = Các cột không nhập.
+template-undecided = Chưa nhập được khi danh sách này còn cột. Hãy chuyển từng cột sang `[columns]` hoặc `ignored`.
 template-constants = Giá trị chung cho mọi dòng có thông tin liên quan.
 template-sheets = Các trang tính này có danh sách người. Hãy bỏ những trang không cần nhập.
 template-hidden-rows = Có dòng ẩn trong trang tính. Để không nhập các dòng này, hãy xóa dấu đầu dòng dưới đây:

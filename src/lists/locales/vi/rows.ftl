@@ -11,6 +11,7 @@ row-cell-count = có { $found } ô thay vì { $expected }: thiếu dấu phân c
 row-conflicting-columns = cột này và một cột khác ghi khác nhau về { LOOKUP($field) }: hãy chỉ đánh dấu một cột
 row-placeholder-number = đây là ký hiệu thay cho số không có: hãy để trống
 row-issued-in-future = ngày này chưa đến
+row-no-gender = bảng không có cột giới tính, và dòng không có số định danh để suy ra giới tính: hãy thêm một trong hai
 row-too-many-unnumbered = mỗi lần nhập được { $max } người không có số định danh: hãy chia tệp
 row-duplicate-unnumbered = một dòng trước có người cùng họ tên, ngày sinh và giới tính, cả hai không có số định danh: hãy thêm số, hoặc thêm người này bằng `dancu person create`
 

@@ -46,7 +46,12 @@ impl Check {
         };
         let results = Results::new(self.titles.iter().map(column).collect(), entries.into_iter());
         let rows = vec![vec![self.texts[0].to_owned(), "=1+1".to_owned()]];
-        let sections = [Section { heading: "Rows".to_owned(), header: vec!["result".to_owned()], rows }];
+        let sections = [Section {
+            heading: "Rows".to_owned(),
+            header: vec!["result".to_owned()],
+            rows,
+            ..Section::default()
+        }];
         let path = list.with_file_name(name);
         let file = std::fs::File::create(&path).unwrap();
         write_table(Format::of_copy(&path).unwrap(), list, source.layout(), results, &sections, &file)

@@ -1,0 +1,81 @@
+//! How a check reads old addresses, deaths and coded values, and what it says about a near miss.
+
+use super::registry::Setup;
+use super::{AN, BINH, Desk, HAI, expect, six};
+
+const HOME: &str = "Phường Hoàn Kiếm, Hà Nội";
+const ELSEWHERE: &str = "Phường Bến Thành, Thành phố Hồ Chí Minh";
+
+#[tokio::test]
+async fn new_address_is_compared_instead_of_the_old_one() {
+    let registry = six(Setup::default());
+    let rows = |wrong, right| {
+        [(format!("{AN}|{HOME}|{ELSEWHERE}"), wrong), (format!("{AN}|{ELSEWHERE}|{HOME}"), right)]
+    };
+    for titles in [
+        "Địa chỉ cũ|Địa chỉ mới",
+        "Nơi thường trú (cũ)|Nơi thường trú",
+        "Địa chỉ trước sáp nhập|Địa chỉ sau sáp nhập",
+    ] {
+        expect(&registry, &format!("Họ tên|Ngày sinh|CCCD|{titles}"), &rows("differs", "same")).await;
+    }
+    expect(&registry, "Họ tên|Ngày sinh|CCCD|Địa chỉ mới|Địa chỉ cũ", &rows("same", "differs")).await;
+}
+
+#[tokio::test]
+async fn list_of_the_dead_is_right_if_its_people_are_dead() {
+    let rows = [
+        (format!("{BINH}|02/03/2026|Tại nhà"), "same"),
+        (format!("{AN}|02/03/2026|Tại nhà"), "differs"),
+        (format!("{BINH}||"), "dead_or_missing"),
+    ];
+    for header in [
+        "Họ tên|Ngày sinh|CCCD|Ngày chết|Nơi chết",
+        "Họ tên người chết|Ngày sinh|CCCD|Ngày, tháng, năm mất|Nguyên nhân chết",
+    ] {
+        expect(&six(Setup::default()), header, &rows).await;
+        assert!(Desk::csv(header, &[&rows[0].0]).check(&six(Setup::default())).await.0.agrees(), "{header}");
+    }
+}
+
+#[tokio::test]
+async fn coded_value_is_read_and_an_unknown_one_is_unreadable() {
+    let rows = [
+        (format!("{HAI}|M - Nam|VNM - Viet Nam"), "same"),
+        (format!("{HAI}|Nam|VNM"), "same"),
+        (format!("{HAI}|F - Nữ|VNM - Viet Nam"), "differs"),
+        (format!("{HAI}|M - Nam|KOR - Korea"), "differs"),
+        (format!("{HAI}|Nam|\"VN\nFRA\""), "differs"),
+        (format!("{HAI}|Nam|Việt"), "unreadable unreadable_cell"),
+        (format!("{HAI}|Nam|TQ"), "unreadable unreadable_cell"),
+        (
+            format!("{}|Nam|VN", HAI.replace("001078700033", "đang làm")),
+            "unreadable found_by_name unreadable_cell",
+        ),
+    ];
+    expect(&six(Setup::default()), "HỌ TÊN (*)|NGÀY SINH (*)|SỐ CCCD (*)|GIỚI TÍNH (*)|QUỐC TỊCH (*)", &rows)
+        .await;
+}
+
+#[tokio::test]
+async fn near_miss_without_an_id_says_which_cell_to_check() {
+    let header = "Họ và tên|Ngày tháng năm sinh|Nam|Nữ|Thường trú";
+    for (row, reasons, marked) in [
+        (format!("14/02/1978||x|{HOME}"), &["namesake_of_other_gender"][..], &[3][..]),
+        (format!("15/02/1978|x||{HOME}"), &["namesake_with_other_birth_date"], &[1]),
+        (format!("14/02/1977|x||{HOME}"), &["namesake_with_other_birth_date"], &[1]),
+        (format!("15/02/1978|x||{ELSEWHERE}"), &[], &[]),
+        (format!("15/02/1978||x|{HOME}"), &[], &[]),
+    ] {
+        let registry = six(Setup::default());
+        let (summary, _) = Desk::csv(header, &[format!("Vũ Đức Hải|{row}")]).check(&registry).await;
+        let finding = &summary.outcomes().next().unwrap().2[0];
+        let found: Vec<&str> = finding.reasons.iter().map(|reason| reason.word()).collect();
+        assert_eq!(
+            (finding.outcome.word(), &found[..], &finding.marked[..]),
+            ("not_found", reasons, marked),
+            "{row}"
+        );
+        assert!(registry.guesses().await.is_empty());
+    }
+}

@@ -1,0 +1,170 @@
+//! Finds the columns about which the user must decide: two columns that could mean the same field, and a column that looks like
+//! personal data but is not understood. A column that only repeats another one raises no doubt, and neither does a running number,
+//! an amount, or a value that the person has in a better column.
+
+use dancu_domain::text;
+use dancu_ui::language::Text;
+use dancu_ui::time;
+
+use super::vocabulary::{Class, Kind};
+use super::{Column, shapes};
+use crate::import::open::Purpose;
+use crate::import::values::words;
+use crate::m;
+
+/// Dates that are older than this many years may be birth dates.
+const OLD_YEARS: u32 = 15;
+
+/// The values by which a list says that a person is dead.
+const DEAD: [&str; 6] = ["chết", "đã chết", "đã mất", "tử vong", "từ trần", "deceased"];
+
+/// Marks the columns that are in doubt, in addition to those whose person is.
+pub fn raise(columns: &mut [Column<'_>], purpose: Purpose) {
+    for at in 0..columns.len() {
+        let column = &columns[at];
+        if column.doubt.is_none()
+            && !column.is_answered
+            && !column.title.is_result()
+            && column.values.filled > 0
+        {
+            let used: Vec<&Column<'_>> =
+                columns.iter().filter(|it| it.person == column.person && !it.entries().is_empty()).collect();
+            columns[at].doubt =
+                of_header(column, &used, purpose).or_else(|| of_values(column, &used, columns, purpose));
+        }
+    }
+}
+
+fn lacks(used: &[&Column<'_>], start: &str) -> bool {
+    !used.iter().any(|column| column.fields().any(|field| field.starts_with(start)))
+}
+
+/// Whether a column is read, and its person lacks a field.
+fn is_without(column: &Column<'_>, all: &[Column<'_>], start: &str) -> bool {
+    let has_field =
+        |it: &Column<'_>| it.person == column.person && it.fields().any(|field| field.starts_with(start));
+    !column.entries().is_empty() && !all.iter().any(has_field)
+}
+
+/// The doubt about a column whose header says what it holds. `used` are its person's columns that have a field.
+fn of_header(column: &Column<'_>, used: &[&Column<'_>], purpose: Purpose) -> Option<Text> {
+    let (kind, values) = (column.meaning.kind?, column.values);
+    let is_unread = column.fields().all(|field| field.starts_with("relations"));
+    if is_unread && values.ids > 0 && purpose == Purpose::Check && column.stated != Class::Organization {
+        return Some(m::DOUBT_IDS);
+    }
+    let Some(why) = column.why() else {
+        return (column.meaning.is_former && !kind.is_number()).then_some(m::DOUBT_FORMER);
+    };
+    let is_misfit =
+        [m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT, m::LAYOUT_COLUMN_UNKNOWN_CODES, m::LAYOUT_COLUMN_INCOMPLETE]
+            .contains(&why);
+    let is_rival = why == m::LAYOUT_COLUMN_DUPLICATE && !used.iter().any(|other| repeats(column, other));
+    let is_doubt = match kind {
+        Kind::Address => is_rival && values.mostly(shapes::has_province),
+        Kind::Id | Kind::OldId => is_misfit && !column.meaning.is_doubtful(),
+        Kind::Birth => is_rival || (is_misfit && lacks(used, "birth_date")),
+        Kind::Death => {
+            is_rival
+                || (is_misfit && (lacks(used, "physical_status") || values.mostly(shapes::is_day_or_month)))
+        }
+        Kind::Gender | Kind::Male | Kind::Female => is_rival || (is_misfit && lacks(used, "gender")),
+        // Payrolls have amounts under "BHXH".
+        _ if kind.is_number() && !values.mostly(|number| number.len() >= 10) => false,
+        _ => kind.is_compared() && (is_rival || (is_misfit && kind.is_name())),
+    };
+    (is_doubt && values.samples().next().is_some()).then_some(why)
+}
+
+/// Whether every value of a column is also part of another column, as a birth year is of the birth date.
+fn repeats(column: &Column<'_>, other: &Column<'_>) -> bool {
+    let is_within = |(own, other): &(&str, &str)| {
+        let [own, other] = [own, other].map(|value| text::plain(value).collect::<String>());
+        other.contains(&own)
+    };
+    let is_alike =
+        column.meaning.kind == other.meaning.kind || (column.meaning.is_name() && other.meaning.is_name());
+    is_alike && column.values.pairs(other.values).filter(is_within).count() == column.values.samples().count()
+}
+
+/// The doubt about a column whose header is not understood.
+fn of_values(
+    column: &Column<'_>,
+    used: &[&Column<'_>],
+    all: &[Column<'_>],
+    purpose: Purpose,
+) -> Option<Text> {
+    let values = column.values;
+    if column.meaning.kind.is_some() || !column.is_open() {
+        return None;
+    }
+    let is_dead = |text: &str| DEAD.contains(&text::nfc_trimmed(text).to_lowercase().as_str());
+    if purpose == Purpose::Import
+        && column.stated < Class::Head
+        && lacks(used, "physical_status")
+        && values.samples().any(is_dead)
+    {
+        return Some(m::DOUBT_DEATHS);
+    }
+    if column.meaning.is_vetoed || column.stated == Class::Organization {
+        return None;
+    }
+    if values.ids > 0 || has_ids_without_zeros(column) {
+        return Some(m::DOUBT_IDS);
+    }
+    let has_residence =
+        used.iter().any(|it| it.meaning.place.is_some_and(|place| place.ends_with("residence")));
+    let is_personal = may_be_birth_date(column, all)
+        || (all.iter().any(|it| is_without(it, all, "birth_name")) && values.mostly(is_proper_name))
+        || values.mostly(|text| text.len() > 1 && shapes::is_gender(text))
+        || (lacks(used, "ethnicity") && values.mostly(shapes::is_ethnicity))
+        || (lacks(used, "nationalities")
+            && values.mostly(|text| words::usual_value("country", text) == Some("VN")))
+        || (!has_residence && values.mostly(|text| text.contains(',') && shapes::has_province(text)));
+    (is_personal && column.stated < Class::Head).then_some(m::DOUBT_PERSONAL)
+}
+
+/// Whether a text is written like a whole name, whatever its family name is.
+fn is_proper_name(text: &str) -> bool {
+    shapes::is_words(text)
+        && (2..=6).contains(&text.split(' ').count())
+        && text.split(' ').all(|word| word.starts_with(char::is_uppercase))
+}
+
+/// Whether a column seems to have personal ids that lost their leading zeros. Some amounts have that shape by chance, but not most of
+/// a column, and running numbers all begin alike.
+fn has_ids_without_zeros(column: &Column<'_>) -> bool {
+    let ids: Vec<&str> = column.values.samples().filter(|text| shapes::is_id_without_zeros(text)).collect();
+    let is_running = ids.len() > 1 && ids.iter().all(|id| id[..7] == ids[0][..7]);
+    ids.len() * 5 > column.values.samples().count() * 4 && !is_running
+}
+
+/// Whether a column may have the birth date of somebody who lacks one: it has the years of that person's ids, or dates long ago.
+fn may_be_birth_date(column: &Column<'_>, all: &[Column<'_>]) -> bool {
+    let is_old = |text: &str| {
+        let is_date = text.split(['/', '-', '.']).count() == 3 && text.len() <= 10;
+        is_date && shapes::year(text).is_some_and(|year| year + OLD_YEARS < time::today().year)
+    };
+    let is_old = column.values.mostly(is_old);
+    all.iter().any(|other| match other.meaning.kind {
+        // These may be the names of people with rare family names.
+        None => {
+            is_old
+                && other.stated == Class::Unknown
+                && other.values.mostly(|it| is_proper_name(it) && it.split(' ').count() > 2)
+        }
+        // The person was set aside for want of a birth date.
+        Some(_) if other.why() == Some(m::LAYOUT_COLUMN_UNIDENTIFIED) => {
+            is_old && other.index + 1 == column.index && other.stated < Class::Head
+        }
+        Some(_) if is_without(other, all, "birth_date") => {
+            let is_same = |(own, id): &(&str, &str)| {
+                other.meaning.kind.is_some_and(Kind::is_id) && shapes::is_same_year(own, id) == Some(true)
+            };
+            is_old
+                || column.values.pairs(other.values).filter(is_same).count() * 2
+                    >= column.values.samples().count().max(1)
+        }
+        Some(_) => false,
+    })
+}

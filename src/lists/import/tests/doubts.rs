@@ -1,0 +1,202 @@
+//! Doubt is asked and not guessed, and an ordinary list raises none.
+
+use serde_json::json;
+
+use super::cases::{check, read};
+use super::desk::{check_guessed, guessed};
+use super::forms::corrected;
+use crate::import::answers::SavedAnswers;
+use crate::import::{Corrections, Layout, Purpose};
+
+const AN: &str = "Trần Văn An|17/05/1950|001050700011";
+const MAI: &str = "Lê Thị Mai|23/08/1953|001153700022";
+const HOME: &str = "Số 9, Phường Hoàn Kiếm, Hà Nội";
+const ELSEWHERE: &str = "Số 4, Phường Bến Thành, Thành phố Hồ Chí Minh";
+
+fn answers(pairs: &[(&str, &str)]) -> Corrections {
+    pairs.iter().map(|(column, answer)| ((*column).to_owned(), (*answer).to_owned())).collect()
+}
+
+fn layout(text: &str, pairs: &[(&str, &str)]) -> Layout {
+    corrected(text.as_bytes(), &answers(pairs)).0
+}
+
+fn undecided(layout: &Layout) -> String {
+    layout.undecided().iter().map(|column| column.column.as_str()).collect::<Vec<_>>().join("|")
+}
+
+/// The number of the person of each column, or `-` for a column that is not read.
+fn people(layout: &Layout) -> String {
+    let columns = layout.sheets[0].columns.iter();
+    columns.map(|it| if it.field.is_empty() { "-".to_owned() } else { (it.person + 1).to_string() }).collect()
+}
+
+#[test]
+fn ordinary_list_needs_no_answer() {
+    for (titles, cells) in [
+        ("STT|Mã NV|Số tiền|Thực lĩnh|Dư nợ|Năm", "1|2026001|1050700011|1.950.000|1050000000|1950"),
+        ("Mã số BHXH|BHXH|BHYT|Số tài khoản|Ngân hàng", "0116410022|10,500,000|79650|1012345678|Hà Nội"),
+        (
+            "Họ tên chủ hộ|Họ tên cha|Năm sinh|Họ tên mẹ|Năm sinh|SĐT",
+            "Trần Văn Ba|Trần Văn Ba|1920|Lê Thị Tư|1925|0912345678",
+        ),
+        ("Năm sinh|Tên|Tên chủ tài khoản|Người thu|Ký nhận", "1950|An|TRAN VAN AN|Đỗ Thị Nga|Trần Văn An"),
+        (
+            "Ngày vào Đảng|Chức vụ|Địa chỉ|Dân tộc thiểu số|Ghi chú",
+            "03/02/1975|Tổ Trưởng|Thôn 3|x|đã chuyển đi",
+        ),
+        ("Nơi thường trú|Địa chỉ liên hệ|Nơi làm việc", &format!("{HOME}|{ELSEWHERE}|{ELSEWHERE}")),
+        ("Thường trú|Tạm trú|Nơi ở hiện tại|Địa chỉ cũ", &format!("{HOME}|{ELSEWHERE}|{HOME}|{ELSEWHERE}")),
+        ("Số CMND cũ|Ngày cấp|Số định danh|Tỉnh", "012345678|01/02/2005|001050700011|Hà Nội"),
+    ] {
+        let text = format!("Họ và tên|Ngày sinh|Số CCCD|{titles}\n{AN}|{cells}");
+        assert_eq!(undecided(&layout(&text, &[])), "", "{titles}");
+        assert!(!guessed("list.csv", text.as_bytes()).0.contains("undecided"), "{titles}");
+    }
+}
+
+#[test]
+fn numbers_that_only_resemble_ids_need_no_answer() {
+    for numbers in [["2026000001", "2026000002"], ["1050700011", "1550700011"]] {
+        let text = format!("Họ tên|Ngày sinh|CCCD|Tham chiếu\n{AN}|{}\n{MAI}|{}", numbers[0], numbers[1]);
+        assert_eq!(undecided(&layout(&text, &[])), "", "{text}");
+    }
+}
+
+#[test]
+fn rival_or_unknown_personal_column_is_undecided() {
+    for (text, expected) in [
+        (format!("Họ tên|Ngày sinh|CCCD|Địa chỉ|Nơi thường trú\n{AN}|{HOME}|{ELSEWHERE}"), "Địa chỉ"),
+        (format!("Họ tên|Ngày sinh|CCCD|Địa chỉ cũ\n{AN}|{HOME}"), "Địa chỉ cũ"),
+        (format!("Họ tên|Ngày sinh|CCCD|Nơi đến\n{AN}|{HOME}"), "Nơi đến"),
+        (format!("Họ tên|Ngày sinh|CCCD|Năm sinh\n{AN}|1951"), "Năm sinh"),
+        (format!("Họ tên|Ngày sinh|CCCD|Số định danh\n{AN}|001153700022"), "Số định danh"),
+        (format!("Họ tên|Ngày sinh|CCCD|Tham chiếu\n{AN}|1153700022"), "Tham chiếu"),
+        (format!("Họ tên|Ngày sinh|CCCD|Họ tên cha\n{AN}|Trần Văn Ba (001020700099)"), "Họ tên cha"),
+        (format!("Họ tên|Ngày sinh|CCCD|Bên nhận\n{AN}|Lê Thị Mai"), "Bên nhận"),
+        (format!("Họ tên|Ngày sinh|CCCD|Diện\n{AN}|Nam"), "Diện"),
+        (format!("Họ tên|Ngày sinh|CCCD|Đã chết\n{AN}|x"), "Đã chết"),
+        (format!("Họ tên|Mốc|CCCD\n{AN}"), "Mốc"),
+        (format!("Họ tên chồng|Ngày sinh|CCCD|Họ tên vợ\n{AN}|Lê Thị Mai"), "Họ tên vợ"),
+        ("Tên chồng|Tên vợ|CCCD chồng|CCCD vợ|Giới tính\nTrần Văn An|Lê Thị Mai|001050700011|001153700022|Nữ".to_owned(), "Giới tính"),
+        ("Họ tên|Giới tính\nLê An|1\nLê Ba|0".to_owned(), "Giới tính"),
+        ("Mầm non|Họ tên mẹ|CCCD mẹ\nBùi Minh Khôi|Đỗ Thị Nga|001192000333".to_owned(), "Mầm non"),
+        (
+            "Họ và tên|Người đưa đón|Số CCCD\nBùi Minh Khôi|Đỗ Thị Nga|001192000333".to_owned(),
+            "Họ và tên|Người đưa đón",
+        ),
+    ] {
+        assert_eq!(undecided(&layout(&text, &[])), expected, "{text}");
+        let dismissed: Vec<_> = expected.split('|').map(|column| (column, "ignored")).collect();
+        assert_eq!(undecided(&layout(&text, &dismissed)), "", "{text}");
+    }
+}
+
+#[test]
+fn columns_are_divided_among_the_people_of_a_row() {
+    for (text, expected) in [
+        (format!("Họ tên mẹ|Ngày sinh|CCCD|Họ tên con|Ngày sinh|CCCD|Địa chỉ\n{MAI}|{AN}|{HOME}"), "2221111"),
+        (
+            format!(
+                "Họ tên|Ngày sinh|CCCD|Họ tên mẹ|Ngày sinh|CCCD|Ngày cấp|Địa chỉ\n{AN}|{MAI}|2021|{HOME}"
+            ),
+            "11122221",
+        ),
+        (
+            "Tên chồng|Tên vợ|CCCD chồng|CCCD vợ\nTrần Văn An|Lê Thị Mai|001050700011|001153700022"
+                .to_owned(),
+            "1212",
+        ),
+        (
+            "CCCD|Họ tên chồng|CCCD|Họ tên vợ\n001050700011|Trần Văn An|001153700022|Lê Thị Mai".to_owned(),
+            "1122",
+        ),
+        (
+            "Họ tên|Họ tên chủ hộ|Ngày sinh|CCCD\nTrần Văn An|Lê Thị Mai|17/05/1950|001050700011".to_owned(),
+            "1-11",
+        ),
+    ] {
+        let layout = layout(&text, &[]);
+        assert_eq!((people(&layout).as_str(), undecided(&layout).as_str()), (expected, ""), "{text}");
+    }
+}
+
+#[test]
+fn answer_gives_a_column_to_any_person() {
+    let text = "Họ tên bên A|Họ tên bên B|CCCD|CCCD\nTrần Văn An|Lê Thị Mai|001050700011|001153700022";
+    assert_eq!(undecided(&layout(text, &[])), "Họ tên bên A|Họ tên bên B|CCCD [2]");
+    let answered = layout(
+        text,
+        &[("Họ tên bên A", "birth_name"), ("Họ tên bên B", "birth_name@CCCD [2]"), ("CCCD [2]", "confirmed")],
+    );
+    assert_eq!((people(&answered).as_str(), undecided(&answered).as_str()), ("1212", ""));
+    let codes = corrected(
+        "Họ tên|Giới tính\nLê An|0\nLê Ba|1".as_bytes(),
+        &answers(&[("Giới tính", "gender:1=female")]),
+    )
+    .1;
+    assert_eq!(
+        codes.iter().map(|it| json!(it.person)["gender"].clone()).collect::<Vec<_>>(),
+        ["male", "female"]
+    );
+}
+
+#[test]
+fn saved_answers_apply_to_the_same_headers_and_purpose_only() {
+    let directory = tempfile::tempdir().unwrap();
+    let saved = |purpose| SavedAnswers::at(Some(directory.path().join("answers")), purpose);
+    let given = answers(&[("Mốc", "birth_date")]);
+    saved(Purpose::Check)
+        .save(&layout(&format!("Họ tên|Mốc|CCCD\n{AN}"), &[("Mốc", "birth_date")]), &given)
+        .unwrap();
+    for (text, purpose, applies) in [
+        (format!("Họ tên|Mốc|CCCD\n{MAI}"), Purpose::Check, true),
+        (format!("Họ tên|Mốc|CCCD|dancu: result\n{MAI}|same"), Purpose::Check, true),
+        (format!("Họ tên|Mốc|CCCD\n{MAI}"), Purpose::Import, false),
+        (format!("Họ tên|Mốc|Số CCCD\n{MAI}"), Purpose::Check, false),
+    ] {
+        assert_eq!(saved(purpose).load(&layout(&text, &[])).unwrap().0 == given, applies, "{text}");
+    }
+}
+
+#[test]
+fn import_stops_until_its_mapping_decides() {
+    for (text, columns) in [
+        (
+            format!("Họ tên chồng|Ngày sinh|CCCD|Họ tên vợ|Ngày sinh|CCCD\n{AN}|{MAI}"),
+            "\"Họ tên vợ\", \"Ngày sinh [2]\", \"CCCD [2]\"",
+        ),
+        (format!("Họ tên|Ngày sinh|CCCD|Tình trạng\n{AN}|Đã chết"), "\"Tình trạng\""),
+    ] {
+        let (draft, _) = guessed("list.csv", text.as_bytes());
+        let undecided = format!("undecided = [{columns}]");
+        assert!(draft.contains(&undecided), "{draft}");
+        for mapping in [draft.as_str(), "lost_zeros = true"] {
+            assert!(
+                read("list.csv", text.as_bytes(), mapping).is_err_and(|why| why.contains("undecided")),
+                "{mapping}"
+            );
+        }
+        let decided =
+            draft.replace(&undecided, "").replace("ignored = []", &format!("ignored = [{columns}]"));
+        check("list.csv", text.as_bytes(), &decided, &[json!({ "/personal_id": "001050700011" })]);
+    }
+    let several = "[columns]\na = \"personal_id\"\nb = { field = \"personal_id\", person = 2 }";
+    assert!(
+        read("list.csv", b"a,b\n1,2\n", several).is_err_and(|why| why.contains("one person from each row"))
+    );
+}
+
+#[test]
+fn import_takes_the_death_the_new_address_and_the_gender_of_the_id() {
+    let text = format!(
+        "Họ tên|Ngày sinh|CCCD|Nơi thường trú cũ|Nơi thường trú mới|Ngày chết\n{AN}|{ELSEWHERE}|{HOME}|02/03/2026\n\
+         {MAI}|{ELSEWHERE}|{HOME}|\nLê Văn Ba|1990||||"
+    );
+    let expected = [
+        json!({ "/gender": "male", "/permanent_residence/unit_code": "00070", "/physical_status": { "kind": "deceased", "since": "2026-03-02" } }),
+        json!({ "/gender": "female", "/physical_status": null }),
+        json!("no column for the gender"),
+    ];
+    check_guessed("list.csv", text.as_bytes(), &expected);
+}

@@ -1,0 +1,33 @@
+## Why the user must decide about a column
+
+doubt-whose = không rõ cột ghi thông tin của người nào
+doubt-ids = cột có vẻ ghi số định danh cá nhân
+doubt-former = cột ghi thông tin cũ, và không có cột nào ghi thông tin hiện nay
+doubt-deaths = cột ghi rằng có người đã chết
+doubt-personal = các giá trị giống thông tin cá nhân, nhưng không nhận ra tên cột
+doubt-listed = tệp ánh xạ ghi cột này là chưa quyết định
+
+## What undecided columns prevent
+
+check-undecided = Việc đối chiếu CHƯA ĐẦY ĐỦ cho đến khi bạn chọn ý nghĩa hoặc bỏ qua các cột sau: { $columns }.
+check-undecided-advice = Để quyết định, hãy chạy lệnh trong cửa sổ dòng lệnh và không dùng --mapping. Hoặc dùng tệp ánh xạ có phần `[answers]`, với một dòng như `{ $column } = "ignored"` hoặc `{ $column } = "birth_date"`.
+import-undecided = chưa nhập gì, vì các cột sau chưa được quyết định: { $columns }. Trong tệp ánh xạ, hãy chuyển từng cột từ `undecided` sang `[columns]` hoặc `ignored`. Nếu tệp ánh xạ không nêu cột nào, hãy ghi các cột này vào `[answers]`
+
+## Questions at a terminal
+
+answer-what = Cột { $letter }, { $title }: { $why }. Cột này ghi gì?
+answer-whose = Đây là thông tin của ai?
+answer-prompt = Hãy gõ một số, hoặc để trống để quyết định sau:
+answer-ignored = không cần đọc: bỏ qua cột này
+answer-confirmed = đúng như đang đọc: { $field }
+answer-id-number = số định danh, số CMND hoặc số hộ chiếu
+answer-death = ngày chết
+answer-person = người ở cột { $column }
+answer-new-person = một người khác
+
+## Saved answers
+
+answers-save = Lưu các câu trả lời này cho những tệp có cùng tên cột? [có/KHÔNG]
+answers-saved = Đã lưu các câu trả lời vào { $file }.
+answers-loaded = Đang dùng các câu trả lời bạn đã lưu cho những tên cột này. Để được hỏi lại, hãy xóa { $file }.
+answers-no-home = không lưu được các câu trả lời, vì chưa đặt `HOME` hoặc `XDG_CONFIG_HOME`
