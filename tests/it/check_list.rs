@@ -241,7 +241,8 @@ fn undecided_column_fails_a_script_until_it_is_answered() {
         folder.path().join(name).to_str().unwrap().to_owned()
     };
     let list = write("list.csv", "Họ tên,Ngày sinh,CCCD,Diện\nTrần Văn An,17/05/1950,001050700011,Nam\n");
-    here.fails(2, &["import", "--check", &list], "undecided: \"Diện\"");
+    let (code, shown, err) = run(["import", "--check", &list]);
+    assert!(code == 2 && shown.contains("UNDECIDED") && err.contains("undecided: \"Diện\""), "{shown}{err}");
     here.fails(2, &["import", "--mapping", &format!("{list}.mapping.toml"), &list], "nothing was imported");
     assert_eq!(here.ends(1, &["check", &list])["outcomes"], json!({ "not_found": 1 }));
 

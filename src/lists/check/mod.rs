@@ -228,15 +228,16 @@ impl Check {
         for _ in 0..sent {
             source.next_row()?;
         }
-        let mut batches = FuturesOrdered::new();
+        let people = source.layout().sheets.iter().map(|sheet| sheet.people().len()).fold(1, usize::max);
+        let (mut batches, most) =
+            (FuturesOrdered::new(), (MAX_SUBJECTS / people).max(guard::MIN_ROWS) as u64);
         loop {
             told(Progress { position: source.position(), rows: summary.rows() });
             // The first batches are small and follow each other, so that a damaged list is noticed after a few rows.
             let is_starting = sent < MAX_SUBJECTS as u64;
             let alarm = guard.alarm().filter(|_| !keep_going);
             while alarm.is_none() && batches.len() < if is_starting { 1 } else { CONCURRENT_BATCHES } {
-                let rows =
-                    next_rows(source, sent.clamp(guard::MIN_ROWS as u64, MAX_SUBJECTS as u64) as usize)?;
+                let rows = next_rows(source, sent.clamp(guard::MIN_ROWS as u64, most) as usize)?;
                 if rows.is_empty() {
                     break;
                 }

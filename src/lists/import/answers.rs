@@ -14,7 +14,7 @@ use dancu_ui::language::{localize, spaced_word, tr};
 use dancu_ui::output::asked;
 use dancu_ui::{Failure, errln};
 
-use super::columns::{ID_NUMBER, Mapping, is_letter};
+use super::columns::{ID_NUMBER, Mapping, TOKEN, is_letter};
 use super::layout::{Layout, SheetLayout, Understood, column_letter};
 use super::open::Purpose;
 use super::recognition::corrections::{CONFIRMED, Corrections, IGNORED, fields_of_titles};
@@ -163,7 +163,8 @@ fn ask(layout: &Layout, column: &Understood, purpose: Purpose) -> Option<String>
         choices
             .push((CONFIRMED.to_owned(), localize(m::AnswerConfirmed { field: field_label(&column.field) })));
     }
-    choices.extend(offered_fields().map(|field| (field.to_owned(), field_label(field))));
+    let fields = offered_fields().filter(|field| purpose == Purpose::Check || *field != TOKEN);
+    choices.extend(fields.map(|field| (field.to_owned(), field_label(field))));
     let (letter, title) = (column_letter(column.position), format!("{:?}", column.column));
     let answer = choose(&localize(m::AnswerWhat { letter, title, why: column.doubt? }), choices)?;
     if purpose == Purpose::Import || [IGNORED, CONFIRMED].contains(&answer.as_str()) {

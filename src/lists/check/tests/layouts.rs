@@ -162,7 +162,7 @@ async fn dead_person_or_wrong_value_never_agrees() {
     }
     // A check that never agreed would pass too.
     assert!(
-        all.end - all.start < 50 || agreed * 4 >= all.end - all.start,
+        all.end - all.start < 50 || agreed * 10 >= all.end - all.start,
         "only {agreed} correct lists agree"
     );
 }

@@ -341,6 +341,9 @@ fn columns(
             columns.push(column);
         }
     }
+    if columns.iter().any(|column| column.person > columns.len()) {
+        return Err(m::MAPPING_INVALID_PERSON.into());
+    }
     only_own_words(&mut columns);
     Ok(columns)
 }

@@ -18,19 +18,19 @@ const OLD_YEARS: u32 = 15;
 /// The values by which a list says that a person is dead.
 const DEAD: [&str; 6] = ["chết", "đã chết", "đã mất", "tử vong", "từ trần", "deceased"];
 
-/// Marks the columns that are in doubt, in addition to those whose person is.
-pub fn raise(columns: &mut [Column<'_>], purpose: Purpose) {
+/// Marks the columns that are in doubt. Only the first `sampled` columns can have been recognized.
+pub fn raise(columns: &mut [Column<'_>], sampled: usize, purpose: Purpose) {
     for at in 0..columns.len() {
-        let column = &columns[at];
+        let (column, all) = (&columns[at], &columns[..sampled]);
         if column.doubt.is_none()
             && !column.is_answered
             && !column.title.is_result()
             && column.values.filled > 0
         {
             let used: Vec<&Column<'_>> =
-                columns.iter().filter(|it| it.person == column.person && !it.entries().is_empty()).collect();
+                all.iter().filter(|it| it.person == column.person && !it.entries().is_empty()).collect();
             columns[at].doubt =
-                of_header(column, &used, purpose).or_else(|| of_values(column, &used, columns, purpose));
+                of_header(column, &used, purpose).or_else(|| of_values(column, &used, all, purpose));
         }
     }
 }

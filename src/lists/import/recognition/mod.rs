@@ -162,7 +162,7 @@ pub fn infer<'a>(slots: Vec<Slot<'a>>, purpose: Purpose, corrections: &Correctio
     people::order(judged, &mut people);
     corrections::apply(&mut columns, &mut people, corrections);
     people::settle(&mut columns, &people, purpose);
-    doubts::raise(&mut columns, purpose);
+    doubts::raise(&mut columns, sampled, purpose);
     columns
 }
 
@@ -206,11 +206,15 @@ fn by_values(columns: &mut [Column<'_>], purpose: Purpose) {
                 && values.filled * 2 > left.values.filled
                 && values.mostly(is_given)
         });
+        // "Cao Đẳng" and "Hà Đông" begin with family names, so two words need the header or the next column on their side.
+        let is_keyed =
+            columns.get(at + 1).is_some_and(|next| next.values.ids > 0 || next.meaning.is(Kind::Birth));
+        let min_words = if is_keyed || !matches!(stated, Class::Unstated | Class::Unknown) { 2 } else { 3 };
         if let Some(owner) = continued.map(|left| left.meaning.owner.clone()) {
             columns[at].meaning = Meaning { kind: Some(Kind::Given), owner, ..Meaning::default() };
         } else if is_ethnicity {
             columns[at].meaning.kind = Some(Kind::Ethnicity);
-        } else if values.mostly(shapes::is_name) {
+        } else if values.mostly(|text| shapes::is_name(text) && text.split(' ').count() >= min_words) {
             // Two such columns are two people, even if neither has a header.
             if *stated == Class::Unstated {
                 columns[at].meaning.owner = Owner { class: Class::Unknown, name: at.to_string() };

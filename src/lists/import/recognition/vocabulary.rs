@@ -264,7 +264,7 @@ const OTHERS: [(Term, &str); 5] = [
     (
         Term::Filler,
         "số, sổ, mã, thẻ, và, hoặc, hay, về, nơi, đk, đăng ký, khai sinh, thông tin, chung, cá nhân, công dân, \
-         bản thân, đầy đủ, hiện tại, hiện nay, mới, new, sau sáp nhập, cuối cùng, gắn chip, nếu có, bắt buộc, \
+         bản thân, gia đình, đầy đủ, hiện tại, hiện nay, mới, new, sau sáp nhập, cuối cùng, gắn chip, nếu có, bắt buộc, \
          in hoa, chữ in hoa, viết hoa, có dấu, không dấu, dương lịch, cụ thể, đẻ, ruột, tncn, gks, hc, x, dd, \
          mm, yyyy, no, number, of, s",
     ),

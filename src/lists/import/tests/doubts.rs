@@ -45,6 +45,8 @@ fn ordinary_list_needs_no_answer() {
             "Ngày vào Đảng|Chức vụ|Địa chỉ|Dân tộc thiểu số|Ghi chú",
             "03/02/1975|Tổ Trưởng|Thôn 3|x|đã chuyển đi",
         ),
+        ("Trình độ|Khu vực|Ngành", "Cao Đẳng|Hà Đông|Văn Học"),
+        ("Nơi thường trú của gia đình; bản thân", HOME),
         ("Nơi thường trú|Địa chỉ liên hệ|Nơi làm việc", &format!("{HOME}|{ELSEWHERE}|{ELSEWHERE}")),
         ("Thường trú|Tạm trú|Nơi ở hiện tại|Địa chỉ cũ", &format!("{HOME}|{ELSEWHERE}|{HOME}|{ELSEWHERE}")),
         ("Số CMND cũ|Ngày cấp|Số định danh|Tỉnh", "012345678|01/02/2005|001050700011|Hà Nội"),

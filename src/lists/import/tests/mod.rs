@@ -198,6 +198,8 @@ fn invalid_mapping_is_rejected_with_one_message() {
         ("a = \"religion\"\n[constants]\nreligion = \"01\"", "a\n", "column \"a\" already"),
         ("a = \"religion\"\n[constants]\nshoe_size = 38", "a\n", "no such field"),
         ("a = \"religion\"\n[constants]\ngender = \"f\"", "a\n", "constant \"gender\": expected"),
+        ("a = { field = \"religion\", person = 0 }", "a\n", "numbered 1, 2, 3"),
+        ("a = { field = \"religion\", person = 9 }", "a\n", "numbered 1, 2, 3"),
         ("a = 1", "a\n", "line 2: expected a field"),
         ("a = { field = \"religion\", date = \"yyyy\" }", "a\n", "line 2: expected a field"),
         ("a = { field = \"birth_date\", dates = [\"d/m/y\"] }", "a\n", "not a date pattern"),

@@ -13,7 +13,7 @@ mapping-dates-not-allowed = dates are for fields that hold a date
 mapping-separator-not-allowed = a separator is for fields that hold a list
 mapping-invalid-date-pattern = { $pattern } is not a date pattern: dd, mm and yyyy, as in "dd/mm/yyyy"
 mapping-no-date-pattern = dates must name a pattern
-mapping-invalid-person = the people of a row are numbered from 1
+mapping-invalid-person = the people of a row are numbered 1, 2, 3 and so on
 mapping-several-people = an import reads one person from each row: remove the entries that have `person`
 mapping-invalid-answer = { $answer } is not an answer: expected "ignored", "confirmed" or a field such as "birth_date"
 

@@ -13,7 +13,7 @@ mapping-dates-not-allowed = `dates` chỉ dùng cho mục ghi ngày
 mapping-separator-not-allowed = `separator` chỉ dùng cho mục ghi danh sách
 mapping-invalid-date-pattern = { $pattern } không phải là dạng ngày: hãy dùng `dd`, `mm` và `yyyy`, ví dụ "`dd/mm/yyyy`"
 mapping-no-date-pattern = `dates` phải nêu một dạng ngày
-mapping-invalid-person = những người trong một dòng được đánh số từ 1
+mapping-invalid-person = những người trong một dòng được đánh số lần lượt 1, 2, 3
 mapping-several-people = mỗi dòng chỉ nhập được một người: hãy bỏ các cột có `person`
 mapping-invalid-answer = { $answer } không phải là câu trả lời: cần `ignored`, `confirmed` hoặc một mục như `birth_date`
 
