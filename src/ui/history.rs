@@ -39,6 +39,8 @@ pub fn versions_json(versions: &[PersonVersion]) -> Vec<Value> {
             "officer_id": by.officer_id,
             "officer_proven": by.officer_proven,
             "officer_name": by.officer_name,
+            "officer_role": by.officer_role,
+            "proposal": by.proposal.as_deref().map(json::whole),
             "case_id": by.case_id,
             "request_id": by.request_id,
             "purpose": by.purpose,

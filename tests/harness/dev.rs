@@ -16,7 +16,7 @@ use super::command::{dancu, export};
 pub struct Dev {
     child: Child,
     output: Option<BufReader<ChildStdout>>,
-    ready: Value,
+    pub ready: Value,
     /// When it was started.
     pub started: Instant,
 }

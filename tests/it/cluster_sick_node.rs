@@ -32,8 +32,9 @@ async fn read(address: String, deadline: Duration) -> Code {
 async fn cluster_sick_node_rejects_calls_at_once_while_it_is_not_ready() {
     let mut cluster = Cluster::start(1, 1).await;
     let province = cluster.fleet.nodes[1].client_address();
+    cluster.ready(1).await;
     cluster.node(0).kill().unwrap();
-    let is_unready = async || (cluster.metric(1, "staleness_bound_seconds") > 10.0).then_some(());
+    let is_unready = async || (cluster.status(1).await.staleness_bound_ms > 10_000).then_some(());
     eventually("the end of the grace period", TIMEOUT, is_unready).await;
     let rejected =
         tokio::time::timeout(Duration::from_secs(30), read(province.clone(), Duration::from_secs(60)));

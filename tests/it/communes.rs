@@ -93,8 +93,11 @@ async fn reported_error_is_corrected_and_approved_across_failovers() {
     assert_eq!(state(outcome), "applied");
     let history = registrar.does(&["person", "history", PERSON]);
     let [newest, _] = &history["versions"].as_array().unwrap()[..] else { panic!("{history}") };
-    let by = &newest["written_by"];
-    assert_eq!((&by["officer_id"], &by["proposal"]["officer_id"]), (&json!("1"), &json!("17")), "{history}");
+    let officers = |by: &Value| [by["officer_id"].clone(), by["proposal"]["officer_id"].clone()];
+    assert_eq!(officers(newest), ["1", "17"], "{history}");
+    let endpoint = cluster.fleet.nodes[cluster.leader().await].client_address();
+    let trail = Clerk::at_address(&endpoint).does(&["audit", "history", PERSON]).to_string();
+    assert!(trail.contains(&format!(r#""change_request_id":"{id}","officer_id":"17""#)), "{trail}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -114,7 +117,7 @@ async fn commune_lists_and_counts_only_its_own_residents() {
     assert_eq!(names(), ["Lan", "Mai"]);
     clerk.fails(2, &["residents", "00004"], "commune");
     bank.fails(2, &["residents", "00070"], "list_residents");
-    assert_eq!(clerk.ends(1, &["person", "show", "001190000003"])["reason"], "PERSON_NOT_FOUND");
+    clerk.fails(1, &["person", "get", "001190000003"], "no such person");
     let counted = clerk.shows(0, &["stats", "population", "--by", "commune", "--exact", "--csv"]);
     assert!(counted.lines().any(|line| line.contains("00070") && line.ends_with(",2")), "{counted}");
     assert!(!counted.contains("00004"), "{counted}");

@@ -174,10 +174,8 @@ fn console_extract_can_be_verified() {
         std::fs::write(&file, receipt).unwrap();
         let verified = desk.run(&["receipt", "verify", file.to_str().unwrap()]);
         let audit = &verified["attested"]["audit"];
-        assert!(
-            paper.contains(&format!("reference {}/{})", audit["node_id"], audit["position"])),
-            "{verified}"
-        );
+        let reference = format!("Reference: {}/{}<", audit["node_id"], audit["position"]);
+        assert_eq!(paper.contains(&reference), number == 1, "{verified}");
     }
 
     let [_, code] = paper.split("data-code=\"").collect::<Vec<_>>()[..] else { panic!("one code: {paper}") };
@@ -256,7 +254,7 @@ fn console_desk_takes_a_report_to_its_approval() {
         desk.console_of(&["officer", "UBND.00070", id, "--role", role], "--purpose civil-status --basis law")
     });
     let shows = |page: &str, parts: &[&str]| {
-        assert!(parts.iter().all(|part| page.contains(part)), "{parts:?}: {page}")
+        assert!(parts.iter().all(|part| page.contains(part)), "{parts:?}: {page}");
     };
     let press = |who: &Browser, page: &str, action: &str, typed: &[(&str, &str)]| {
         who.post(action, &form(page, action, typed))

@@ -10,8 +10,8 @@ use dancu_proto::json::Words as _;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    ApplyPoliciesRequest, Atomicity, ChangeRequestAction, Doubt, ErrorReason, LegalBasis, PersonField,
-    PersonKey, ReadOptions, RequestContext, Write, WriteOutcome,
+    ApplyPoliciesRequest, Atomicity, ChangeRequestAction, Doubt, LegalBasis, PersonField, PersonKey,
+    ReadOptions, RequestContext, Write, WriteOutcome,
 };
 use dancu_runtime::tls::{Officer, Principal};
 use dancu_ui::failure::file_failure;
@@ -32,6 +32,8 @@ const COMMUNE: &str = "UBND.00070";
 /// The test people whose whereabouts are protected, and whose birth date is under review.
 const PROTECTED: &str = "001192900006";
 const UNDER_REVIEW: &str = "001187900019";
+/// The personal ID that the last of the writes assigns.
+const LAST_ASSIGNED: &str = "001090900015";
 
 /// The certificate directories of the sample agencies.
 #[derive(serde::Serialize)]
@@ -96,15 +98,15 @@ pub async fn fill(addresses: &[String], issuer: &Issuer, data: &Path) -> Result<
     sandbox::mark(data, addresses)
 }
 
-/// Adds all test people in one atomic batch, unless they exist.
+/// Adds all test people in one log entry, unless they exist.
 async fn add_test_people(client: &Client) -> Result<(), Failure> {
-    if client.read(key(UNDER_REVIEW), ReadOptions::default()).await.is_ok() {
+    if client.read(key(LAST_ASSIGNED), ReadOptions::default()).await.is_ok() {
         return Ok(());
     }
     let context = RequestContext { confirmed: Doubt::NUMBERS.to_vec(), ..client.context() };
-    let outcomes = client.commit_batch(context, test_people()?, Atomicity::AllOrNothing).await?.outcomes;
+    let outcomes = client.commit_batch(context, test_people()?, Atomicity::Each).await?.outcomes;
     let cause = |outcome: WriteOutcome| match outcome.outcome {
-        Some(Outcome::Rejected(why)) if why.reason() != ErrorReason::BatchAborted => Some(why),
+        Some(Outcome::Rejected(why)) => Some(why),
         _ => None,
     };
     outcomes.into_iter().find_map(cause).map_or(Ok(()), |why| {

@@ -137,3 +137,75 @@ fn household(number: &str, members: &[HouseholdMember]) -> Markup {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::{AttestedAnswer, PersonField, PersonName, ResponseMeta};
+    use dancu_ui::language::spelling::english;
+    use dancu_ui::language::{Language, within};
+
+    use super::*;
+
+    fn extract(facts: Facts, standing: Standing, receipt: Option<String>) -> Extract {
+        let attested = AttestedAnswer { audit_node_id: 3, audit_position: 99, ..AttestedAnswer::default() };
+        let proof = receipt.map(|text| Proof { text, attested });
+        let meta = ResponseMeta { revision: 41, ..ResponseMeta::default() };
+        Extract {
+            title: m::EXTRACT_PERSONAL,
+            office: "UBND phường Hoàn Kiếm".to_owned(),
+            agency: "01".to_owned(),
+            officer: "Bình".to_owned(),
+            issued_ms: 1_769_792_407_000,
+            withheld: vec![PersonField::Gender],
+            sections: vec![Section { heading: m::EXTRACT_PERSON, facts, standing, meta, proof }],
+        }
+    }
+
+    fn name() -> Option<PersonName> {
+        Some(PersonName { given: "Thúy".to_owned(), ..PersonName::default() })
+    }
+
+    fn person() -> Facts {
+        Facts::Person(Person { birth_name: name(), ..Person::default() }.into())
+    }
+
+    #[test]
+    fn extract_has_what_an_office_needs_to_hand_it_over() {
+        let extract = extract(person(), Standing::Deceased, Some("e30.e30.c2ln~".to_owned()));
+        let page = render(&extract, "key").into_string();
+        for part in [
+            "UBND phường Hoàn Kiếm",
+            "Reference: 3/99",
+            "2026-01-31",
+            "Thúy",
+            "DECEASED",
+            "procedure: gender.",
+            "Signature",
+            "Bình",
+            "<svg",
+            "/register/paper/receipt/1?visit=key",
+        ] {
+            assert!(page.contains(part), "{part} is missing: {page}");
+        }
+        assert!(!page.contains("UNVERIFIABLE"), "{page}");
+        let vietnamese = within(Language::Vi, || render(&extract, "key")).into_string();
+        assert_eq!(english(&vietnamese), [""; 0]);
+    }
+
+    #[test]
+    fn extract_without_a_receipt_says_that_it_is_unverifiable() {
+        let page = render(&extract(person(), Standing::Alive, None), "key").into_string();
+        assert!(page.contains("UNVERIFIABLE") && page.contains("revision 41"), "{page}");
+        assert!(!page.contains("<svg") && !page.contains("/receipt/"), "{page}");
+    }
+
+    #[test]
+    fn large_household_refers_to_the_receipt_file() {
+        let member =
+            HouseholdMember { birth_name: name(), standing: Standing::Missing.into(), ..Default::default() };
+        let facts = Facts::Household("HK1".to_owned(), vec![member]);
+        let page = render(&extract(facts, Standing::Alive, Some("x".repeat(20_000))), "key").into_string();
+        assert!(page.contains("HK1") && page.contains(">missing<") && page.contains("/receipt/1"), "{page}");
+        assert!(page.contains("too long") && !page.contains("<svg"), "{page}");
+    }
+}
