@@ -20,8 +20,8 @@ use serde_json::{Value, json};
 use super::fetch;
 pub use dancu_store::receipt::KEYS_PATH;
 use dancu_store::receipt::{
-    Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, KeySet, OTHER_DATE, Opened, PAST_STATE, attested, check,
-    disclosed_values,
+    Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, KeySet, OTHER_DATE, Opened, PAST_STATE, UNDER_REVIEW,
+    attested, check, disclosed_values,
 };
 
 use crate::m;
@@ -209,6 +209,7 @@ fn caveats_text(attested: &AttestedAnswer) -> String {
         DOCUMENT_NOT_CHECKED => tr(m::VERIFY_DOCUMENT_NOT_CHECKED),
         OTHER_DATE => tr(m::RECEIPT_OTHER_DATE),
         PAST_STATE => tr(m::RECEIPT_PAST_STATE),
+        UNDER_REVIEW => tr(m::VERIFY_UNDER_REVIEW_NOTICE),
         other => other,
     });
     lines.flat_map(|line| ["\n", line]).collect()

@@ -7,7 +7,8 @@
 //!                                       └── reject, withdraw ───┘        └── propose, or a move that another agency must confirm
 //! ```
 //!
-//! A correction that needs no approval is applied at once. Any other rejection or withdrawal closes the request.
+//! A correction that needs no approval is applied at once. A report stays under review while any of its fields is
+//! uncorrected. Any other rejection or withdrawal closes the request.
 //!
 //! # Queues
 //!
@@ -28,13 +29,14 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     ChangeRequest, ChangeRequestAction as Action, ChangeRequestKind as Kind, ChangeRequestState as State,
-    DecideChangeRequestRequest, ErrorReason, Operation, Person, Rejection, SubmitChangeRequestRequest,
-    UnitEdition, Write,
+    DecideChangeRequestRequest, ErrorReason, Operation, PartialDate, Person, PersonField, Rejection,
+    SubmitChangeRequestRequest, UnitEdition, Write,
 };
 
 use crate::policy::Licence;
 use crate::policy::check::line;
 use crate::policy::refusal::named;
+use crate::protection::Veil;
 use crate::units::{self, Territory};
 use crate::{access, validate};
 
@@ -61,12 +63,24 @@ pub struct Reach {
     pub is_covered: bool,
     /// A protection hides something about one of them from the caller.
     pub is_veiled: bool,
+    /// One of them is protected, and the caller sees through that.
+    pub is_protected: bool,
 }
 
 impl Reach {
+    /// The reach of a record as the caller sees it. `is_veiled` says whether a protection has hidden something.
+    pub fn of(person: &Person, is_veiled: bool, licence: &Licence, today: &PartialDate) -> Self {
+        let is_protected = Veil::of(person, today).is_drawn();
+        Self { is_covered: licence.covers(person), is_veiled, is_protected }
+    }
+
     /// Combines the reach of each person of a request, in their order.
     pub fn of_all(people: impl IntoIterator<Item = Self>) -> Self {
-        let and = |first: Self, other: Self| Self { is_veiled: first.is_veiled || other.is_veiled, ..first };
+        let and = |first: Self, other: Self| Self {
+            is_veiled: first.is_veiled || other.is_veiled,
+            is_protected: first.is_protected || other.is_protected,
+            ..first
+        };
         people.into_iter().reduce(and).unwrap_or_default()
     }
 }
@@ -74,13 +88,17 @@ impl Reach {
 /// The role of a caller from `agency`; `None` if the request does not exist for it.
 pub fn role(licence: &Licence, agency: &str, request: &ChangeRequest, reach: Reach) -> Option<Role> {
     let is_own = submitter(request) == Some(agency);
+    let protects = licence.sees_protected() && licence.may(Operation::Protect, "").is_ok();
+    let is_untouched = || request.steps.iter().all(|step| step.agency_id == agency);
     let is_routed = match request.kind() {
-        Kind::ProtectedMove => {
-            reach.is_covered && licence.sees_protected() && licence.may(Operation::Protect, "").is_ok()
-        }
-        Kind::Proposal if is_own => true,
-        // An agency that could not find its own report among those to review would know that the person is protected.
-        _ => reach.is_covered && (is_own || !reach.is_veiled),
+        Kind::ProtectedMove => reach.is_covered && protects,
+        // An agency that could not find its own request among those to review would know that the person is protected. Another
+        // agency's step, however, would tell it where the person is.
+        Kind::Proposal if is_own && is_untouched() => true,
+        Kind::Report if is_own && is_untouched() => reach.is_covered,
+        // An agency that protects people has no business with the others.
+        _ if protects => reach.is_covered && reach.is_protected,
+        _ => reach.is_covered && !reach.is_veiled,
     };
     if is_routed && may_review(licence).is_ok() {
         Some(Role::Reviewer)
@@ -107,6 +125,11 @@ pub fn submitter(request: &ChangeRequest) -> Option<&str> {
 /// Whether a request can take further steps.
 pub fn is_open(request: &ChangeRequest) -> bool {
     matches!(request.state(), State::Reported | State::UnderReview | State::AwaitingApproval)
+}
+
+/// The reported fields that have not been corrected.
+pub fn uncorrected(request: &ChangeRequest) -> impl Iterator<Item = PersonField> {
+    request.fields().filter(|field| request.corrected_fields().all(|corrected| corrected != *field))
 }
 
 /// A request as a caller in this role gets it.

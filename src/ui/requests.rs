@@ -92,6 +92,12 @@ pub fn subject(request: &ChangeRequest) -> String {
     }
 }
 
+/// The warning that the fields with these names are under review, if there are any.
+pub fn under_review(names: &[String]) -> Option<String> {
+    let fields: Vec<String> = names.iter().map(|name| words::name(name)).collect();
+    (!fields.is_empty()).then(|| localize(m::RequestUnderReview { fields: fields.join(", ") }))
+}
+
 /// The agency and the officer of a step.
 pub fn author(step: &ChangeRequestStep) -> String {
     let agency = if step.agency_name.is_empty() { &step.agency_id } else { &step.agency_name };
@@ -132,15 +138,34 @@ pub fn facts(request: &ChangeRequest, now_ms: u64) -> Vec<(&'static str, String)
     let due = if is_overdue(request, now_ms) { localize(m::RequestOverdue { date }) } else { date };
     let closed = Some(request.closed_at_ms).filter(|at| *at != 0).map(time::local);
     let confirmed: Vec<String> = request.confirmed().map(words::doubt).collect();
+    let corrected: Vec<String> = request.corrected_fields().map(words::in_words).collect();
     let all = [
         (m::REQUEST_ID, request.id.clone()),
         (m::REQUEST_SUBJECT, subject(request)),
         (m::REQUEST_STATE, words::in_words(request.state())),
         closed.map_or((m::REQUEST_DUE, due), |closed| (m::REQUEST_CLOSED, closed)),
+        (m::REQUEST_CORRECTED, corrected.join(", ")),
+        (m::REQUEST_MOVE, referred_move(request).unwrap_or_default()),
+        (
+            m::REQUEST_EFFECT,
+            if request.kind() == Kind::Stay { localize(m::REQUEST_STAY_EFFECT) } else { String::new() },
+        ),
         (m::REQUEST_EVIDENCE, request.evidence.clone()),
-        (m::REQUEST_CONFIRMED, confirmed.join("; ")),
+        (m::REQUEST_CONFIRMED, confirmed.join(" ")),
     ];
     all.into_iter().filter(|(_, value)| !value.is_empty()).map(|(label, value)| (tr(label), value)).collect()
+}
+
+/// The kind, the address and the dates of a move that the registry has referred. They may be in the record already, so that a preview
+/// would not show them.
+fn referred_move(request: &ChangeRequest) -> Option<String> {
+    let write =
+        request.write.as_ref().filter(|_| matches!(request.kind(), Kind::Stay | Kind::ProtectedMove))?;
+    let change = &serde_json::json!(write)["event"]["move"];
+    let parts = [("kind", "kind"), ("to", "address"), ("since", "since"), ("until", "until")];
+    let stated =
+        parts.into_iter().filter_map(|(key, name)| Some((name.to_owned(), change.get(key)?.clone())));
+    Some(words::line("temporary_residences", &serde_json::Value::Object(stated.collect())))
 }
 
 /// The headers of [`changed_fields`].
@@ -192,6 +217,9 @@ pub fn changed_fields(change: &RecordChange, changes: &[RecordChange]) -> Vec<[S
         Person::MESSAGE.fields.iter().map(|field| field.name).filter(|name| !INTERNAL.contains(name));
     let row = |field| {
         let (old, new) = (before.get(field), after.get(field));
+        if field == "personal_id" && change.generates_personal_id {
+            return Some([words::name(field), side(field, old, new), localize(m::REQUEST_NEW_PERSONAL_ID)]);
+        }
         (old != new).then(|| [words::name(field), side(field, old, new), side(field, new, old)])
     };
     fields.filter_map(row).collect()

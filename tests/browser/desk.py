@@ -71,7 +71,7 @@ def extract(page):
 
 
 def divorce(page):
-    page.get_by_text("Other events").click()
+    page.get_by_text("Record an event").click()
     press(page, "Record a divorce")
     press(page, "Check")
     expect(page.locator(".summary")).to_be_focused()

@@ -76,6 +76,9 @@ async fn reported_error_is_corrected_and_approved_across_failovers() {
     assert_eq!(queue["requests"][0]["id"], id);
     clerk.does(&["request", "accept", id]);
     assert_eq!(verifies(1)["under_review"], true);
+    for read in [&["person", "get", PERSON][..], &["attributes", PERSON, "--fields", "birth_date"]] {
+        assert_eq!(clerk.does(read)["resolution"]["under_review"], json!(["birth_date"]));
+    }
 
     let correction = ["event", "correct", PERSON, "--born", "18/05/1990"];
     clerk.fails(1, &correction, "approval");
@@ -126,4 +129,24 @@ async fn commune_lists_and_counts_only_its_own_residents() {
     assert_eq!(names(), ["Lan", "Mai"]);
     chief.does(&["request", "approve", death["request"]["id"].as_str().unwrap()]);
     assert_eq!(names(), ["Mai"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doubt_about_a_death_marks_every_verdict_and_receipt() {
+    let cluster = Cluster::start(1, 0).await;
+    let [registrar, bank, clerk, _] = agencies(&cluster);
+    create(&registrar, "Lan", PERSON, "00070");
+    let report =
+        bank.does(&["request", "report", PERSON, "--fields", "physical_status", "--evidence", "an obituary"]);
+    clerk.does(&["request", "accept", report["request"]["id"].as_str().unwrap()]);
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("receipt").to_str().unwrap().to_owned();
+    for (who, call) in [
+        (&bank, ["verify", PERSON, "--born", "1990"]),
+        (&clerk, ["attributes", PERSON, "--fields", "gender"]),
+    ] {
+        who.does(&[&call[..], &["--receipt", &file]].concat());
+        let checked = who.shows(0, &["receipt", "verify", &file]);
+        assert!(checked.contains("UNDER REVIEW") || checked.contains("is reviewing"), "{checked}");
+    }
 }

@@ -267,7 +267,7 @@ fn console_desk_takes_a_report_to_its_approval() {
     let report = clerk.post(REQUEST, &entries(&[("request", &id)]));
     shows(&report, &["&lt;b&gt;a passport", "1990-05-17"]);
     let accepted = press(&clerk, &report, REQUEST, &[(".action", "accept")]);
-    shows(&desk.page_of("/register/person", &hoa), &["Under review"]);
+    shows(&desk.page_of("/register/person", &hoa), &["UNDER REVIEW"]);
     let correct = "/register/event/correct";
     let opened = press(&clerk, &accepted, correct, &[]);
     let review = press(&clerk, &opened, correct, &[("id", &hoa), ("born", "18/05/1990"), (".do", "check")]);
@@ -283,6 +283,9 @@ fn console_desk_takes_a_report_to_its_approval() {
         shows(&press(&chief, &proposal, REQUEST, &[(".action", "approve")]), &["This is recorded."]);
     }
     assert_eq!(desk.versions(&hoa), versions + 1);
+    let stranger = desk.person("Mai", "female", "1980");
+    let typed = [("id", stranger.as_str()), ("to", "phường Hoàn Kiếm, Hà Nội"), (".do", "check")];
+    shows(&clerk.post("/register/event/move", &entries(&typed)), &["Record it"]);
     shows(&chief.page("/desk", "en"), &["Recorded today</h2>", "Nguyễn Hoa"]);
     shows(&clerk.post("/desk/residents", &entries(&[("commune", "00070")])), &["Hoa", "1990-05-18"]);
     desk.dev.interrupt();

@@ -132,6 +132,7 @@ pub fn print_person(
     let json =
         || json!({ "person": person, "resolution": json::whole(&how), "standing": json::word(standing) });
     let notices = standing::notice(standing).map(|notice| tr(notice).to_owned()).into_iter();
+    let notices = notices.chain(dancu_ui::requests::under_review(&how.under_review));
     let notice: String =
         notices.chain(protection::warnings(&person, &time::today())).map(|it| it + "\n").collect();
     answer::print(output, meta, &(notice + &resolution_text(&how)), json, || text(&person))

@@ -55,15 +55,103 @@ fn preview<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Vec<Re
     for effect in &applied.effects {
         let Effect::PutPerson { row, previous } = effect else { continue };
         let (before, Some(mut after)) = (previous.as_deref().and_then(record), record(row)) else { continue };
-        if after.personal_id == applied.written.new_personal_id {
+        let generates_personal_id =
+            !after.personal_id.is_empty() && after.personal_id == applied.written.new_personal_id;
+        if generates_personal_id {
             after.personal_id.clear();
         }
         if before.as_ref().is_none_or(|before| licence.covers(before)) {
             let visible = |person: Person| licence.visible(person);
-            changes.push(RecordChange { before: before.map(visible), after: Some(visible(after)) });
+            changes.push(RecordChange {
+                before: before.map(visible),
+                after: Some(visible(after)),
+                generates_personal_id,
+            });
         }
     }
     changes.sort_by_key(|change| change.after.as_ref().is_none_or(|it| it.uid != applied.written.person_uid));
     changes.truncate(PREVIEWED);
     Ok(changes)
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_proto::registry::write_outcome::Outcome;
+    use dancu_proto::registry::{ErrorReason, RequestContext};
+    use dancu_proto::store::command::Op;
+    use dancu_proto::store::{Command, reply};
+    use dancu_testkit::events::Events;
+    use dancu_testkit::fixtures::context;
+    use dancu_testkit::seeds::seed;
+
+    use super::super::model::Register;
+    use super::super::random_events::NOW_MS;
+    use super::super::{Counters, entropy_bytes};
+    use super::*;
+    use crate::level::{HIGHEST, STANDING, needed};
+
+    fn decided(register: &Register, context: &RequestContext, op: Op, random: u64) -> Decision {
+        let mut command = Command { context: Some(context.clone()), op: Some(op), ..Command::default() };
+        command.entropy = random.to_be_bytes().repeat(entropy_bytes(&command) / 8).into();
+        let Ok(decision) = super::super::decide(register, register.counters, &command);
+        decision
+    }
+
+    fn registry_at(level: u32) -> Register {
+        Register {
+            counters: Counters { time_ms: NOW_MS, level, ..Counters::default() },
+            ..Register::default()
+        }
+    }
+
+    #[test]
+    fn check_agrees_with_the_write_and_changes_nothing() {
+        let mut register = registry_at(HIGHEST);
+        let confirming = RequestContext { confirmed: Events::confirmed(), ..context() };
+        let (mut accepted, mut rejected, mut numbered) = (0, 0, 0);
+        for (n, event) in (0..3_000).zip(Events::new(seed())) {
+            // The unconfirmed write raises warnings. The confirmed one is applied, as the generator expects.
+            for (context, is_applied) in [(&context(), false), (&confirming, true)] {
+                // A check and its write get different random bytes.
+                let check = decided(&register, context, Op::CheckWrite(event.write.clone()), !n);
+                let write = decided(&register, context, Op::Write(event.write.clone()), n);
+                assert!(check.effects.is_empty(), "event {n}");
+                assert_eq!(check.counters, register.counters, "event {n}");
+                assert_eq!(check.reply.revision, register.counters.revision, "event {n}");
+                let expected = match write.reply.outcomes()[0].outcome.clone().unwrap() {
+                    Outcome::Written(Written { person_uid, changed, unusual, new_personal_id, .. }) => {
+                        accepted += 1;
+                        numbered += usize::from(!new_personal_id.is_empty());
+                        let person_uid = if changed { 0 } else { person_uid };
+                        Outcome::Written(Written { person_uid, changed, unusual, ..Written::default() })
+                    }
+                    Outcome::Rejected(why) => {
+                        rejected += 1;
+                        assert!(
+                            why.person_uid <= register.counters.persons,
+                            "event {n} reveals an unused uid"
+                        );
+                        Outcome::Rejected(why)
+                    }
+                };
+                assert_eq!(check.reply.outcomes()[0].outcome, Some(expected), "event {n}");
+                if is_applied {
+                    register.execute(&write);
+                }
+            }
+        }
+        assert!(accepted > 1_000 && rejected > 100 && numbered > 10, "{accepted} {rejected} {numbered}");
+    }
+
+    #[test]
+    fn check_is_an_unknown_command_in_earlier_cluster_versions() {
+        let write = Events::new(1).next().unwrap().write;
+        let command = Command { op: Some(Op::CheckWrite(write.clone())), ..Command::default() };
+        assert_eq!(needed(&command), STANDING);
+        for level in 0..STANDING {
+            let decision = decided(&registry_at(level), &context(), Op::CheckWrite(write.clone()), 1);
+            let Some(reply::Reply::Rejected(why)) = decision.reply.reply else { panic!("version {level}") };
+            assert_eq!((why.reason(), why.field.as_str()), (ErrorReason::FieldInvalid, "op"));
+        }
+    }
 }

@@ -93,6 +93,13 @@ pub(crate) fn provinces(codes: &[String], field: &str) -> Checked {
     }
 }
 
+/// Validates `Person.unconfirmed_provinces`.
+pub(crate) fn unconfirmed(codes: &[String], field: &str, level: u32) -> Checked {
+    let is_commune = |code: &String| level >= crate::level::FACTS && units::commune(code).is_some();
+    let (communes, others): (Vec<_>, Vec<_>) = codes.iter().cloned().partition(is_commune);
+    count(field, communes.len(), 0, super::licence::UNCONFIRMED_COMMUNES).and(provinces(&others, field))
+}
+
 /// Validates a change feed. Does not check its agency's permissions.
 pub fn feed(feed: &Feed, policies: &Policies) -> Checked {
     name(&feed.name, "feed.name")?;

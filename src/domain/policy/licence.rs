@@ -17,6 +17,9 @@ use crate::fields::{Fields, Set};
 use crate::units::{self, Coverage, Unit};
 use crate::{date, matching};
 
+/// The most communes in `Person.unconfirmed_provinces`. Further ones are recorded as their provinces.
+pub(crate) const UNCONFIRMED_COMMUNES: usize = 32;
+
 /// Whether a field is sensitive, so that only a policy marked `sensitive` may permit it.
 pub fn is_sensitive(field: PersonField) -> bool {
     Person::MESSAGE.fields.iter().any(|known| known.is_sensitive && known.number == field as u32)
@@ -95,13 +98,12 @@ impl Licence {
             self.uncovered.push((part, policy.clone()));
         }
         // Leaving out the officer or the case number must not lift a restriction.
-        if part >= Uncovered::Officer {
-            self.restrict(policy);
-        }
+        self.requires_living |= part >= Uncovered::Officer && policy.policy.require_living;
+        self.require_approvals(policy);
     }
 
-    fn restrict(&mut self, policy: &Compiled) {
-        self.requires_living |= policy.policy.require_living;
+    /// Approval is required by every policy of the agency, or an officer could avoid it by stating another purpose.
+    fn require_approvals(&mut self, policy: &Compiled) {
         self.approvals = self.approvals.and(policy.policy.require_approval().collect());
     }
 
@@ -125,7 +127,8 @@ impl Licence {
     pub(super) fn add(&mut self, policy: &Compiled) {
         self.permits = self.permits.and(&policy.permits);
         self.withheld_days = self.withheld_days.max(policy.policy.withheld_days);
-        self.restrict(policy);
+        self.requires_living |= policy.policy.require_living;
+        self.require_approvals(policy);
         self.daily_limits.extend(DailyLimit::of(&policy.policy));
     }
 
@@ -368,15 +371,18 @@ impl Licence {
     }
 
     /// Whether a person lives, or may live, in a permitted unit. The answer can be uncertain because a record may refer to a
-    /// unit that was split. In an unconfirmed province, only the permanent residence counts.
+    /// unit that was split. In an unconfirmed province or commune, only the permanent residence counts.
     pub fn covers(&self, person: &Person) -> bool {
         let has_ended = |until: &PartialDate| date::surely_before(until, &self.today);
         let temporary = person.temporary_residences.iter();
         let temporary = temporary.filter(|residence| !residence.until.as_ref().is_some_and(has_ended));
         let temporary = temporary.filter_map(|residence| residence.address.as_ref());
-        let is_confirmed =
-            |unit: &&Address| person.unconfirmed_provinces.iter().all(|code| code != province_code(unit));
-        let gives_access = |stay| self.units.iter().filter(is_confirmed).any(|it| may_contain(it, stay));
+        let is_unconfirmed = |own: &Address, stay: &Address| {
+            let mut unconfirmed = person.unconfirmed_provinces.iter().map(|code| unit(code));
+            unconfirmed.any(|it| province_code(&it) == province_code(own) && may_contain(&it, stay))
+        };
+        let gives_access =
+            |stay| self.units.iter().any(|own| may_contain(own, stay) && !is_unconfirmed(own, stay));
         !self.is_of_provinces()
             || person.permanent_residence.as_ref().is_some_and(|home| self.covers_address(home))
             || person.current_residence.iter().chain(temporary).any(gives_access)
@@ -390,7 +396,9 @@ impl Licence {
             person.unconfirmed_provinces.retain(|code| has_ended || !may_contain(&unit(code), stay));
             return;
         }
-        for own in self.units.iter().filter(|own| may_contain(own, stay)).map(province_code) {
+        for own in self.units.iter().filter(|own| may_contain(own, stay)) {
+            let has_room = person.unconfirmed_provinces.len() < UNCONFIRMED_COMMUNES;
+            let own = if has_room { &own.unit_code } else { province_code(own) };
             if person.unconfirmed_provinces.iter().all(|code| code != own) {
                 person.unconfirmed_provinces.push(own.to_owned());
             }

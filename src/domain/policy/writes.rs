@@ -112,6 +112,7 @@ impl Licence {
                 Some(Life::Correction(it)) if it.new_personal_id.is_some() || !it.personal_id.is_empty() => {
                     imitates(PersonField::PersonalId)
                 }
+                Some(Life::Adoption(it)) if it.birth_name.is_some() => imitates(PersonField::BirthName),
                 event => {
                     let annuls = is_annulment(write) || matches!(event, Some(Life::AnnulFact(_)));
                     annuls && self.approvals.has(Operation::Annulment)

@@ -27,7 +27,8 @@
 //!   disclosure, so the holder cannot show the result without it. `other_standing` is the same for the second person of
 //!   `VerifyHousehold`.
 //! * `result` is the link, the verdict on a credential, or the verdict on a shared household.
-//! * `caveats` lists the limits of the result: [`ID_CANCELLED`], [`DOCUMENT_NOT_CHECKED`], [`OTHER_DATE`] and [`PAST_STATE`].
+//! * `caveats` lists the limits of the result: [`ID_CANCELLED`], [`DOCUMENT_NOT_CHECKED`], [`OTHER_DATE`], [`PAST_STATE`] and
+//!   [`UNDER_REVIEW`].
 //! * `all_match` is true if the verification succeeded. It is false for reads.
 //! * `verdicts` has one object for each claim, in order. It holds the `attribute` that was compared, the `verdict`, how closely
 //!   two strings matched (`strength`), and the `precision` to which two dates were compared.
@@ -99,7 +100,7 @@ pub use keys::{Key, KeySet, thumbprint};
 pub use signer::{Keyring, Signer};
 #[doc(hidden)]
 pub use statement::Attestable;
-pub use statement::{DOCUMENT_NOT_CHECKED, ID_CANCELLED, OTHER_DATE, PAST_STATE};
+pub use statement::{DOCUMENT_NOT_CHECKED, ID_CANCELLED, OTHER_DATE, PAST_STATE, UNDER_REVIEW};
 
 /// The path at which each node publishes the keys, on both its client listener and its HTTP listener for operators.
 pub const KEYS_PATH: &str = "/.well-known/jwks.json";

@@ -29,6 +29,9 @@ pub const OTHER_DATE: &str = "other_date";
 /// The caveat that the request read an earlier state of the registry. The record may have changed before the receipt was issued.
 pub const PAST_STATE: &str = "past_state";
 
+/// The caveat of a read whose fields are under review. A disclosed value of the same name lists them.
+pub const UNDER_REVIEW: &str = "under_review";
+
 /// The parts of a request and its response that a receipt attests.
 #[derive(Default)]
 pub struct Statement<'a> {
@@ -195,7 +198,7 @@ fn attributes(
     response: &ReadPersonAttributesResponse,
 ) -> Statement<'static> {
     let values = field_values(request.fields(), response.person.as_ref());
-    read(request.key.as_ref(), is_cancelled(response.resolution.as_ref()), values)
+    read_of_person(request.key.as_ref(), response.resolution.as_ref(), values)
 }
 
 fn attribute_set(
@@ -204,7 +207,7 @@ fn attribute_set(
 ) -> Statement<'static> {
     let fields = response.set.iter().flat_map(AttributeSet::fields);
     let values = field_values(fields, response.person.as_ref());
-    read(request.key.as_ref(), is_cancelled(response.resolution.as_ref()), values)
+    read_of_person(request.key.as_ref(), response.resolution.as_ref(), values)
 }
 
 fn household(request: &ReadHouseholdRequest, response: &ReadHouseholdResponse) -> Statement<'static> {
@@ -213,6 +216,19 @@ fn household(request: &ReadHouseholdRequest, response: &ReadHouseholdResponse) -
         response.members.iter().enumerate().map(|(i, member)| named(&format!("members[{i}]"), member));
     let values = std::iter::once(number).chain(members).collect();
     read(request.key.as_ref(), response.cancelled, values)
+}
+
+fn read_of_person(
+    key: Option<&PersonKey>,
+    resolution: Option<&KeyResolution>,
+    values: Vec<(String, Value)>,
+) -> Statement<'static> {
+    let mut statement = read(key, is_cancelled(resolution), values);
+    if let Some(fields) = resolution.map(|it| &it.under_review).filter(|fields| !fields.is_empty()) {
+        statement.caveats.push(UNDER_REVIEW.to_owned());
+        statement.values.push(named(UNDER_REVIEW, fields));
+    }
+    statement
 }
 
 fn read(key: Option<&PersonKey>, cancelled: bool, values: Vec<(String, Value)>) -> Statement<'static> {

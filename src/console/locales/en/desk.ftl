@@ -54,7 +54,6 @@ residents-on-page = { $commune }: { $count } on this page
 residents-uncertain = divided former commune
 changes-title = What changes
 changes-scope = Records that you may not read can change too, such as a relative's in another commune.
-record-under-review = Under review after a report: { $fields }.
 review-change = Change
 review-corrects = This answers the report { $id }.
 review-needs-approval = A second officer must approve this before it is recorded.

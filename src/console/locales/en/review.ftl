@@ -17,7 +17,7 @@ review-renumbered = If the correction changes the gender or the year of birth, t
 review-stays = { $name } already has these temporary stays: { $stays }. For an overlapping stay at the same address, changing one date replaces that date, even if the stay gets shorter. Changing both dates can only extend the stay.
 review-marriage-limit = The register does not check whether the two are close relatives.
 review-divorce-limit = Make sure that these are the right people: a divorce cannot be annulled, and imported records may not say who is married to whom. The register does not store the date of a divorce.
-review-birth-date-limit = The register does not compare the new date of birth with the person's marriages or children.
+review-birth-date-limit = The register does not compare the new date of birth with the person's marriages.
 review-spouse = The form names only one spouse. The record states the other one as { $name }. If the register finds that spouse's record, it changes too.
 review-spouse-unknown = The form names only one spouse. If the register finds the other spouse's record, it changes too.
 

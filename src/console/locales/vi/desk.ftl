@@ -54,7 +54,6 @@ residents-on-page = { $commune }: { $count } người trên trang này
 residents-uncertain = xã cũ đã chia tách
 changes-title = Những gì sẽ thay đổi
 changes-scope = Hồ sơ mà bạn không được xem, ví dụ của người thân ở xã, phường khác, cũng có thể thay đổi theo.
-record-under-review = Đang xác minh do có báo sai sót: { $fields }.
 review-change = Sửa
 review-corrects = Nội dung này giải quyết báo sai sót { $id }.
 review-needs-approval = Việc này phải được một cán bộ khác phê duyệt mới được ghi nhận.

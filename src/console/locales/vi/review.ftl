@@ -17,7 +17,7 @@ review-renumbered = Nếu việc cải chính làm thay đổi giới tính ho�
 review-stays = { $name } đã có các lần tạm trú sau: { $stays }. Với lần tạm trú trùng thời gian tại cùng địa chỉ, đổi một ngày sẽ thay ngày đó, kể cả khi thời hạn ngắn lại. Đổi cả hai ngày thì chỉ có thể kéo dài thời hạn.
 review-marriage-limit = Sổ không kiểm tra hai người có quan hệ họ hàng gần hay không.
 review-divorce-limit = Hãy chắc chắn đúng người: việc ly hôn không thể hủy, và hồ sơ được nhập từ trước có thể không ghi ai là vợ chồng của ai. Sổ không lưu ngày ly hôn.
-review-birth-date-limit = Sổ không đối chiếu ngày sinh mới với việc kết hôn hay các con của người này.
+review-birth-date-limit = Sổ không đối chiếu ngày sinh mới với việc kết hôn của người này.
 review-spouse = Biểu mẫu chỉ ghi một bên. Theo hồ sơ, bên còn lại là { $name }. Nếu sổ tìm thấy hồ sơ của người đó thì hồ sơ ấy cũng thay đổi.
 review-spouse-unknown = Biểu mẫu chỉ ghi một bên. Nếu sổ tìm thấy hồ sơ của bên còn lại thì hồ sơ ấy cũng thay đổi.
 

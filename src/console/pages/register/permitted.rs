@@ -47,10 +47,7 @@ pub async fn read(client: Client, key: PersonKey, options: ReadOptions) -> Resul
     withheld.retain(|field| !fields.contains(field));
     let ReadPersonAttributesResponse { meta, person, resolution, standing, .. } =
         client.read_attributes(key, &fields, options).await?;
-    Ok(Record {
-        answer: ReadPersonResponse { meta, person, resolution, standing, under_review: Vec::new() },
-        withheld,
-    })
+    Ok(Record { answer: ReadPersonResponse { meta, person, resolution, standing }, withheld })
 }
 
 /// Reads those of the wanted fields that the agency may read.

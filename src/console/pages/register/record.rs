@@ -92,13 +92,14 @@ pub fn body(context: &Context, record: &Record, relatives: &People, card: Option
     let (key, how) = (format!("uid={}", person.uid), resolution_text(resolution));
     let (standing, today) = (people::standing_of(answer.standing(), person), time::today());
     let seen = answer.meta.as_ref().map_or(0, |meta| meta.revision);
-    let disputed: Vec<String> = answer.under_review().map(words::in_words).collect();
+    let disputed =
+        answer.resolution.as_ref().and_then(|it| dancu_ui::requests::under_review(&it.under_review));
     html! {
         (people::banner("", standing))
         (people::protections(person))
         (stale_read_warning(answer.meta.as_ref()))
         @if !how.is_empty() { p.finding.warning.sentence { (how) } }
-        @if !disputed.is_empty() { p.finding.warning { (localize(m::RecordUnderReview { fields: disputed.join(", ") })) } }
+        @if let Some(warning) = &disputed { p.finding.warning { (warning) } }
         div.card {
             h2.person { (people::display_name(person)) }
             @if !person.personal_id.is_empty() { p.quiet { (words::name("personal_id")) " " (person.personal_id) } }

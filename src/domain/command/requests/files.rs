@@ -13,7 +13,7 @@ use dancu_sha256::Sha256;
 use crate::command::{Effect, Overlay, Step, Stop, View};
 use crate::date::day_in_viet_nam;
 use crate::policy::PolicyKey;
-use crate::requests::{is_open, queue_of_proposals, queue_of_submitter, queues_of, submitter};
+use crate::requests::{is_open, queue_of_proposals, queue_of_submitter, queues_of, submitter, uncorrected};
 
 /// The characters of an ID after the day: Crockford's base 32, which has no two that look alike.
 const ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -146,7 +146,7 @@ impl<'a, V: View> Files<'a, V> {
         requests.retain(|open| open.id != request.id);
         if is_open(request) {
             let is_accepted = request.state() != State::Reported;
-            let under_review = if is_accepted { request.fields.clone() } else { Vec::new() };
+            let under_review = uncorrected(request).filter(|_| is_accepted).map(i32::from).collect();
             requests.push(OpenRequest { id: request.id.clone(), under_review });
         }
         let row = (!requests.is_empty()).then_some(Row::RequestsOf(PersonRequestsRow { requests }));

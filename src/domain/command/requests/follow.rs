@@ -62,7 +62,7 @@ fn relocated(effects: &[Effect]) -> impl Iterator<Item = &Person> {
     })
 }
 
-fn move_of(write: &Write) -> Option<(&Event, &Move)> {
+pub(super) fn move_of(write: &Write) -> Option<(&Event, &Move)> {
     let Some(Op::Event(event)) = &write.write else { return None };
     let Some(Life::Move(change)) = &event.event else { return None };
     Some((event, change))
@@ -110,5 +110,7 @@ fn refer<V: View>(
     }
     let mut filed = actor.open(files, kind, vec![uid])?;
     actor.propose(&mut filed, write, "");
+    // The write that is referred may have changed the record itself.
+    filed.row.proposed_at_revision = files.person(uid)?.record_revision;
     files.save(filed).map(drop)
 }

@@ -6,9 +6,11 @@
 //! | file | contents |
 //! |---|---|
 //! | `mod.rs` | the steps |
+//! | `changes.rs` | what has changed since a report or a proposal |
 //! | `files.rs` | the rows |
 //! | `follow.rs` | what ordinary writes do to requests |
 
+mod changes;
 mod files;
 mod follow;
 #[cfg(test)]
@@ -19,7 +21,7 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{
     ChangeRequest, ChangeRequestAction as Action, ChangeRequestKind as Kind, ChangeRequestResponse,
     ChangeRequestState as State, ChangeRequestStep, DecideChangeRequestRequest, ErrorReason, Operation,
-    Person, Proposal, Rejection, RequestContext, SubmitChangeRequestRequest, Write, Written,
+    Person, PersonField, Proposal, Rejection, RequestContext, SubmitChangeRequestRequest, Write, Written,
 };
 use dancu_proto::store::ChangeRequestRow;
 use dancu_proto::store::reply::Reply;
@@ -30,12 +32,12 @@ use super::context::{Applied, CommandContext, Origin, WriteContext};
 use super::drafts::Drafts;
 use super::trail::Trail;
 use super::veiled::Veiled;
-use super::{Counters, Decision, Effect, Step, Stop, View, decision, revision_of, set, write};
+use super::{Counters, Decision, Step, Stop, View, decision, set, write};
 use crate::date::{day_in_viet_nam, end_in_viet_nam};
 use crate::policy::refusal::{moves_in, named};
 use crate::protection::Veil;
 use crate::requests::{self, Reach, Role, is_open, submitter};
-use crate::{access, validate};
+use crate::validate;
 
 /// The open requests of an agency that sets no limit.
 const DEFAULT_OPEN: u32 = 1000;
@@ -95,6 +97,14 @@ impl<'a> Actor<'a> {
         });
         request.set_state(state);
         request.closed_at_ms = if is_open(request) { 0 } else { time_ms };
+    }
+
+    /// Adds a step that has applied a write, or corrected fields. A report stays open while any of its fields is uncorrected.
+    fn settle(&self, filed: &mut Filed, action: Action, note: &str, corrected: Vec<PersonField>) {
+        filed.request.corrected_fields.extend(corrected.into_iter().map(i32::from));
+        let is_done = requests::uncorrected(&filed.request).next().is_none();
+        filed.row.people.truncate(if is_done { usize::MAX } else { 1 });
+        self.step(filed, action, note, if is_done { State::Applied } else { State::UnderReview });
     }
 
     fn propose(&self, filed: &mut Filed, write: Write, note: &str) {
@@ -293,6 +303,9 @@ impl<V: View> Desk<'_, '_, V> {
             (Action::Correct, State::Reported | State::UnderReview) => return self.correct(filed, asked),
             (Action::Approve, State::AwaitingApproval) => return self.approve(filed, &last, note),
             (Action::Reject, State::AwaitingApproval) if is_report => State::UnderReview,
+            (Action::Reject, State::UnderReview) if !filed.request.corrected_fields.is_empty() => {
+                State::Applied
+            }
             (Action::Reject, State::Reported | State::UnderReview | State::AwaitingApproval) => {
                 State::Rejected
             }
@@ -318,8 +331,8 @@ impl<V: View> Desk<'_, '_, V> {
         asked: &DecideChangeRequestRequest,
     ) -> Taken<V, (Filed, Option<Applied>)> {
         let Some(write) = &asked.write else {
-            self.check_corrected(&filed)?;
-            self.actor.step(&mut filed, Action::Correct, &asked.note, State::Applied);
+            let corrected = self.changed_since_report(&filed)?;
+            self.actor.settle(&mut filed, Action::Correct, &asked.note, corrected);
             return Ok((filed, None));
         };
         let (licence, uid) = (self.at.origin.licence, filed.request.person_uid);
@@ -333,37 +346,15 @@ impl<V: View> Desk<'_, '_, V> {
         let proposal = Proposal { change_request_id: filed.request.id.clone(), ..Proposal::default() };
         let context = RequestContext { proposal: Some(proposal.into()), ..self.actor.context.clone() };
         let applied = self.evaluate(write, &context)?.map_err(Refused::Write)?;
-        if !applied.written.changed && self.reads_all(&filed)? {
-            return Err(reject(
-                ErrorReason::ChangeRequestState,
-                "write",
-                api::CHANGE_REQUEST_NOTHING_CORRECTED,
-            )
-            .into());
-        }
+        let corrected = self.changed_by(&filed, write, &applied)?;
         if licence.needs_approval(write) {
             self.check_officer()?;
             self.actor.propose(&mut filed, write.clone(), &asked.note);
             return Ok((filed, None));
         }
-        self.actor.step(&mut filed, Action::Correct, &asked.note, State::Applied);
+        self.actor.settle(&mut filed, Action::Correct, &asked.note, corrected);
         self.trail.add_on_behalf(write, &applied, context);
         Ok((filed, Some(applied)))
-    }
-
-    /// Checks that a reported field differs from what it was when the report was made, as far as the history shows.
-    fn check_corrected(&self, filed: &Filed) -> Step<V> {
-        let (uid, since) = (filed.request.person_uid, filed.row.submitted_at_revision);
-        let view = Veiled::new(self.at.view, self.at.origin.licence, self.at.counters);
-        let now =
-            view.person(uid).map_err(Stop::View)?.and_then(|row| row.person.clone()).unwrap_or_default();
-        let then =
-            view.version_before(uid, since + 1).map_err(Stop::View)?.and_then(|row| row.person.clone());
-        let differs = |then: Person| filed.request.fields().any(|field| access::differs(field, &then, &now));
-        if now.record_revision > since && then.is_none_or(differs) {
-            return Ok(());
-        }
-        Stop::rejected(ErrorReason::ChangeRequestState, "write", api::CHANGE_REQUEST_NOTHING_CORRECTED)
     }
 
     fn approve(
@@ -374,9 +365,18 @@ impl<V: View> Desk<'_, '_, V> {
     ) -> Taken<V, (Filed, Option<Applied>)> {
         self.check_officer()?;
         let approver = self.actor.context;
-        if (&proposer.agency_id, &proposer.officer_id) == (&approver.agency_id, &approver.officer_id) {
+        let is_same = proposer.officer_id.to_lowercase() == approver.officer_id.to_lowercase();
+        if is_same && proposer.agency_id == approver.agency_id {
             let detail = api::CHANGE_REQUEST_SAME_OFFICER;
             return Err(reject(ErrorReason::OperationNotPermitted, "context.officer_id", detail).into());
+        }
+        if self.at.view.policies().agency(&proposer.agency_id).is_some_and(|agency| agency.suspended) {
+            return Err(reject(
+                ErrorReason::ChangeRequestState,
+                "id",
+                api::CHANGE_REQUEST_PROPOSER_SUSPENDED,
+            )
+            .into());
         }
         let write = filed.request.write.clone().unwrap_or_default();
         self.at.origin.licence.may_do(&write, "")?;
@@ -397,7 +397,7 @@ impl<V: View> Desk<'_, '_, V> {
             .extend(filed.request.confirmed.iter().filter(|it| !approver.confirmed.contains(it)));
         let evaluated = self.evaluate(&write, &context)?;
         if self.is_outdated(&filed, &write, evaluated.as_ref().ok())? {
-            return Err(reject(ErrorReason::RevisionConflict, "id", api::CHANGE_REQUEST_OUTDATED).into());
+            return Err(reject(ErrorReason::ChangeRequestState, "id", api::CHANGE_REQUEST_OUTDATED).into());
         }
         let applied = match evaluated {
             Ok(applied) => applied,
@@ -408,23 +408,10 @@ impl<V: View> Desk<'_, '_, V> {
                 );
             }
         };
-        self.actor.step(&mut filed, Action::Approve, note, State::Applied);
+        let corrected = self.changed_by(&filed, &write, &applied)?;
+        self.actor.settle(&mut filed, Action::Approve, note, corrected);
         self.trail.add_on_behalf(&write, &applied, context);
         Ok((filed, Some(applied)))
-    }
-
-    /// Whether a write would now meet other records than those that its proposer saw. A move that the registry referred is a dated
-    /// fact, which stays true whatever is recorded later.
-    fn is_outdated(&self, filed: &Filed, write: &Write, applied: Option<&Applied>) -> Step<V, bool> {
-        if submitter(&filed.request).is_none() {
-            return Ok(false);
-        }
-        let since = filed.row.proposed_at_revision;
-        let replaces_newer = |effect: &Effect| matches!(effect, Effect::PutPerson { previous: Some(row), .. } if revision_of(row) > since);
-        let named = people_of(self.at.view, &self.at.write_context(0), write)?;
-        Ok(named.iter().any(|uid| !filed.row.people.contains(uid))
-            || self.people(filed)?.iter().any(|person| person.record_revision > since)
-            || applied.is_some_and(|applied| applied.effects.iter().any(replaces_newer)))
     }
 
     /// The stored records of a request's people.
@@ -432,21 +419,23 @@ impl<V: View> Desk<'_, '_, V> {
         filed.row.people.iter().map(|uid| self.files.person(*uid)).collect()
     }
 
-    fn reach(&self, mut person: Person) -> Reach {
+    /// A stored record as the caller sees it, and its reach.
+    fn seen(&self, mut person: Person) -> (Person, Reach) {
         let licence = self.at.origin.licence;
         let today = day_in_viet_nam(self.at.counters.time_ms);
         let veil = if licence.sees_protected() { Veil::default() } else { Veil::of(&person, &today) };
         veil.hide_values(&mut person);
-        Reach { is_covered: licence.covers(&person), is_veiled: veil.is_drawn() }
+        let reach = Reach::of(&person, veil.is_drawn(), licence, &today);
+        (person, reach)
     }
 
     /// Whether the caller may read every person of a request.
     fn reads_all(&self, filed: &Filed) -> Step<V, bool> {
-        Ok(self.people(filed)?.into_iter().all(|person| self.reach(person).is_covered))
+        Ok(self.people(filed)?.into_iter().all(|person| self.seen(person).1.is_covered))
     }
 
     fn role(&self, filed: &Filed) -> Step<V, Option<Role>> {
-        let reach = Reach::of_all(self.people(filed)?.into_iter().map(|person| self.reach(person)));
+        let reach = Reach::of_all(self.people(filed)?.into_iter().map(|person| self.seen(person).1));
         Ok(requests::role(self.at.origin.licence, &self.actor.context.agency_id, &filed.request, reach))
     }
 }

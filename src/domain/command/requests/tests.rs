@@ -4,8 +4,8 @@ use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, ApplyPoliciesRequest, Correction, Death, Doubt, Gender, LegalBasis, PartialDate,
-    PersonField, PhysicalStatus, ResidenceKind, Standing, WriteOutcome,
+    AccessPolicy, Adoption, Agency, ApplyPoliciesRequest, Correction, Death, Doubt, Gender, LegalBasis,
+    PartialDate, PersonField, PhysicalStatus, ResidenceKind, Standing, WriteOutcome,
 };
 use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{Command, command};
@@ -58,10 +58,12 @@ fn registry() -> Register {
     let policies = vec![
         AccessPolicy { read: Vec::new(), write: Vec::new(), ..policy("bank", &[Report]) },
         AccessPolicy {
+            roles: vec!["clerk".into(), "chief".into()],
             require_approval: [Death, Correction, Merge].map(i32::from).into(),
-            ..policy("commune", &[Review, Update, Patch, Death, Correction, Merge, Move])
+            ..policy("commune", &[Review, Update, Patch, Death, Correction, Merge, Move, Adoption])
         },
         AccessPolicy { roles: vec!["chief".into()], ..policy("chief", &[Approve]) },
+        AccessPolicy { roles: vec!["medic".into()], ..policy("medic", &[Death]) },
         policy("guard", &[Review, Approve, Move, Protect, SeeProtected]),
     ];
     let agency = |id: &str, policies: &[&str]| Agency {
@@ -69,7 +71,8 @@ fn registry() -> Register {
         policies: policies.iter().map(|it| (*it).to_owned()).collect(),
         ..Agency::default()
     };
-    let commune = |code: &str| Agency { communes: vec![code.into()], ..agency(code, &["commune", "chief"]) };
+    let commune =
+        |code: &str| Agency { communes: vec![code.into()], ..agency(code, &["commune", "chief", "medic"]) };
     let bank = Agency { open_requests: 5, ..agency("BANK", &["bank"]) };
     let agencies = vec![bank, commune(HERE), commune(THERE), agency("GUARD", &["guard"])];
     let all = ApplyPoliciesRequest { policies, agencies, ..Default::default() };
@@ -112,7 +115,11 @@ impl Register {
     }
 
     fn report(&mut self, uid: u64) -> Answer {
-        let (fields, evidence) = (vec![PersonField::BirthDate.into()], "a passport".into());
+        self.report_of(uid, &[PersonField::BirthDate])
+    }
+
+    fn report_of(&mut self, uid: u64, fields: &[PersonField]) -> Answer {
+        let (fields, evidence) = (fields.iter().copied().map(i32::from).collect(), "a passport".into());
         let asked = SubmitChangeRequestRequest { key: key(uid), fields, evidence, ..Default::default() };
         self.ask(BANK, command::Op::SubmitChangeRequest(asked.into()))
     }
@@ -249,7 +256,7 @@ fn reporter_gets_only_its_own_steps() {
 #[test]
 fn approver_is_another_proven_officer_with_the_role() {
     let mut r = registry();
-    assert_eq!(r.propose((HERE, "", ""), dies(1)), Err(ErrorReason::OperationNotPermitted));
+    assert_eq!(r.propose((HERE, "", "clerk"), dies(1)), Err(ErrorReason::OperationNotPermitted));
     let id = r.propose(CHIEF, dies(1)).unwrap().id;
     for who in [CHIEF, CLERK, (HERE, "", "chief")] {
         assert_eq!(r.step(who, &id, Action::Approve), Err(ErrorReason::OperationNotPermitted), "{who:?}");
@@ -267,6 +274,12 @@ fn no_write_has_the_effect_of_an_operation_that_needs_approval() {
     let writes = [
         dies(1),
         merge(1, 2),
+        event(Life::Adoption(Adoption {
+            child: key(1),
+            mother: key(2),
+            father: None,
+            birth_name: dead.birth_name.clone(),
+        })),
         patched(1, "physical_status", dead.clone()),
         patched(1, "birth_date", of(Gender::Female, 1991)),
         update(key(1).unwrap().key.unwrap(), dead, 0).write.unwrap(),
@@ -274,6 +287,7 @@ fn no_write_has_the_effect_of_an_operation_that_needs_approval() {
     for write in writes {
         assert_eq!(r.send(CHIEF, write.clone()), Err(ErrorReason::ApprovalRequired), "{write:?}");
     }
+    assert_eq!(r.send((HERE, "4", "medic"), dies(1)), Err(ErrorReason::ApprovalRequired), "another policy");
     r.send(CLERK, gets_phone(1)).unwrap();
 }
 
@@ -284,7 +298,7 @@ fn approval_fails_after_any_person_of_the_write_has_changed() {
         let id = r.propose(CLERK, write).unwrap().id;
         r.send(CLERK, gets_phone(changed)).unwrap();
         let before = r.persons.clone();
-        assert_eq!(r.step(CHIEF, &id, Action::Approve), Err(ErrorReason::RevisionConflict));
+        assert_eq!(r.step(CHIEF, &id, Action::Approve), Err(ErrorReason::ChangeRequestState));
         assert_eq!(r.persons, before);
         assert_eq!(r.step(CLERK, &id, Action::Withdraw), Ok(State::Withdrawn));
     }
@@ -366,6 +380,53 @@ fn stay_is_confirmed_by_the_home_commune() {
     let request = r.requests().remove(0);
     assert_eq!(request.kind(), Kind::Stay);
     assert_eq!(r.step(CHIEF, &request.id, Action::Approve), Err(ErrorReason::ChangeRequestUnknown));
+    r.send(NEIGHBOR, moves(3, ResidenceKind::Current, "00008", "")).unwrap();
+    assert_eq!(
+        r.send(CLERK, gets_phone(3)),
+        Err(ErrorReason::PersonNotFound),
+        "another commune of the province"
+    );
     assert_eq!(r.step(NEIGHBOR, &request.id, Action::Approve), Ok(State::Applied));
     r.send(CLERK, gets_phone(3)).unwrap();
+}
+
+#[test]
+fn report_stays_under_review_until_each_field_is_corrected_or_rejected() {
+    let mut r = registry();
+    let id = r.report(1).unwrap().id;
+    assert_eq!(r.correct(CLERK, &id, gets_phone(1)), Err(ErrorReason::ChangeRequestState), "another field");
+    let id = r.report_of(2, &[PersonField::BirthDate, PersonField::PhoneNumbers]).unwrap().id;
+    assert_eq!(r.correct(CLERK, &id, gets_phone(2)), Ok(State::UnderReview));
+    assert_eq!(r.step(CLERK, &id, Action::Correct), Err(ErrorReason::ChangeRequestState));
+    assert!(r.is_under_review(2));
+    let closed = r.ask(CLERK, command::Op::DecideChangeRequest(step(&id, Action::Reject).into())).unwrap();
+    assert_eq!(
+        (closed.state(), closed.corrected_fields),
+        (State::Applied, vec![PersonField::PhoneNumbers.into()])
+    );
+}
+
+#[test]
+fn proposer_loses_sight_of_steps_that_would_locate_a_protected_person() {
+    let mut r = registry();
+    let id = r.propose(CLERK, dies(1)).unwrap().id;
+    applied(&event_tests::run(&mut r, hide(1)));
+    r.step(GUARD, &id, Action::Reject).unwrap();
+    let context = RequestContext { officer_role: "chief".into(), officer_proven: true, ..context() };
+    let licence = r.policies().covering(HERE, &context, r.counters.time_ms).unwrap();
+    let reach = Reach { is_veiled: true, ..Reach::default() };
+    assert_eq!(requests::role(&licence, HERE, &r.requests()[0], reach), Some(Role::Submitter));
+}
+
+#[test]
+fn protecting_agency_reviews_only_protected_people_and_no_outdated_move() {
+    let mut r = registry();
+    let id = r.report(1).unwrap().id;
+    assert_eq!(r.step(GUARD, &id, Action::Accept), Err(ErrorReason::ChangeRequestUnknown));
+    applied(&event_tests::run(&mut r, hide(3)));
+    r.send(CLERK, moves(3, ResidenceKind::Permanent, HERE, "")).unwrap();
+    r.send(GUARD, moves(3, ResidenceKind::Permanent, "00008", "")).unwrap();
+    let id = r.requests().into_iter().find(|request| request.person_uid == 3).unwrap().id;
+    assert_eq!(r.step(GUARD, &id, Action::Approve), Err(ErrorReason::ChangeRequestState));
+    assert_eq!(record(&r, 3).permanent_residence, home("00008"));
 }

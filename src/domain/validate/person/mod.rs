@@ -89,7 +89,11 @@ pub(crate) fn person_after(before: Option<&Person>, person: &Person, prefix: &st
     }
     super::protection::all(&p.protections, || at(prefix, "protections"))?;
     if !p.unconfirmed_provinces.is_empty() {
-        crate::policy::check::provinces(&p.unconfirmed_provinces, &at(prefix, "unconfirmed_provinces"))?;
+        crate::policy::check::unconfirmed(
+            &p.unconfirmed_provinces,
+            &at(prefix, "unconfirmed_provinces"),
+            level,
+        )?;
     }
     person_status(p, prefix)?;
     if p.encoded_len() > RECORD_BYTES {

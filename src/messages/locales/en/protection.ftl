@@ -16,4 +16,4 @@ word-decision = decision
 word-since_revision = since revision
 word-restored_into_revision = reinstated by a restore in revision
 word-lifted_by = lifted by
-word-unconfirmed_provinces = unconfirmed provinces
+word-unconfirmed_provinces = unconfirmed provinces and communes

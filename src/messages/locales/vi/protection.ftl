@@ -16,4 +16,4 @@ word-decision = quyết định
 word-since_revision = từ phiên bản
 word-restored_into_revision = được áp dụng lại khi khôi phục, tại phiên bản
 word-lifted_by = chấm dứt theo
-word-unconfirmed_provinces = tỉnh chưa được xác nhận
+word-unconfirmed_provinces = tỉnh, xã chưa được xác nhận

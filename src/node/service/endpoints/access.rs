@@ -50,6 +50,7 @@ async fn attributes(
     let need = |licence: &Licence| licence.may_read(&fields, "fields");
     let view = call.read(request.options.as_ref(), need).await?;
     let ResolvedPerson { person, resolution, standing } = call.single_person(&view, &key, "key").await?;
+    let resolution = view.marked(resolution, person.uid, |field| fields.contains(&field))?;
     call.access_record.set_fields(&fields);
     Ok(ReadPersonAttributesResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),
@@ -71,6 +72,7 @@ async fn attribute_set(
     let fields: Vec<PersonField> = set.fields().collect();
     view.licence().may_read(&fields, "context.procedure_code")?;
     let ResolvedPerson { person, resolution, standing } = call.single_person(&view, &key, "key").await?;
+    let resolution = view.marked(resolution, person.uid, |field| fields.contains(&field))?;
     call.access_record.set_fields(&fields);
     Ok(ReadAttributeSetResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),

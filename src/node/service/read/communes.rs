@@ -1,12 +1,15 @@
 //! Reads for the work of communes: their residents, and change requests.
 
+use dancu_domain::date::day_in_viet_nam;
 use dancu_domain::fields::Fields;
 use dancu_domain::requests::{self, Reach, Role};
 use dancu_domain::units::Unit;
 use dancu_messages::api;
 use dancu_proto::error::reject;
+use dancu_proto::json::{Words as _, word};
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{ChangeRequest, ErrorReason, Person, ResidenceKind};
+use dancu_proto::registry::{ChangeRequest, ErrorReason, KeyResolution, Person, PersonField, ResidenceKind};
+use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
 use super::LicensedView;
@@ -64,6 +67,24 @@ impl LicensedView {
         self.state.under_review(uid).map_err(|error| self.failed(&error))
     }
 
+    /// Adds to a resolution the fields under review among those that a read returns.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn marked(
+        &self,
+        resolution: KeyResolution,
+        uid: u64,
+        is_read: impl Fn(PersonField) -> bool,
+    ) -> Result<KeyResolution, Status> {
+        let disputed = self.under_review(uid)?;
+        let all = PersonField::NUMBERS.iter().filter_map(|number| PersonField::try_from(*number).ok());
+        let shown = all.filter(|field| {
+            disputed.has(*field) && (is_read(*field) || *field == PersonField::PhysicalStatus)
+        });
+        Ok(KeyResolution { under_review: shown.map(|field| word(field).to_owned()).collect(), ..resolution })
+    }
+
     /// See [`StateView::queued`](crate::raft::StateView::queued).
     ///
     /// # Errors
@@ -85,12 +106,14 @@ impl LicensedView {
     }
 
     fn reach(&self, uid: u64) -> Result<Reach, Status> {
-        let is_covered =
+        let person =
             match self.state.resolve(&Key::PersonUid(uid).into()).map_err(|error| self.failed(&error))? {
-                Resolved::Found { row, .. } => row.person.is_some_and(|person| self.licence.covers(&person)),
-                Resolved::NotFound | Resolved::Ambiguous => false,
+                Resolved::Found { row, .. } => row.person,
+                Resolved::NotFound | Resolved::Ambiguous => None,
             };
-        Ok(Reach { is_covered, is_veiled: self.veil(uid)?.is_drawn() })
+        let (is_veiled, today) = (self.veil(uid)?.is_drawn(), day_in_viet_nam(now_ms()));
+        let unseen = Reach { is_veiled, ..Reach::default() };
+        Ok(person.map_or(unseen, |person| Reach::of(&person, is_veiled, &self.licence, &today)))
     }
 
     /// A request as the caller gets it. A reviewer reads personal data in it, so its people are added to the audit record.

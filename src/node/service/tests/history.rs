@@ -141,7 +141,7 @@ async fn merged_key_leads_to_survivor_and_uid_keeps_its_history() {
     let superseded_by = person(1).personal_id;
     assert_eq!(
         (uid, resolution),
-        (survivor, KeyResolution { cancelled: true, superseded_by, merged_from, token: String::new() })
+        (survivor, KeyResolution { cancelled: true, superseded_by, merged_from, ..KeyResolution::default() })
     );
     let unmerged = (duplicate, KeyResolution::default());
     assert_eq!(read(id(2), as_of(before, 0)).await, unmerged);

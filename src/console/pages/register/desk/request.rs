@@ -264,13 +264,17 @@ impl Page {
             State::Reported | State::AwaitingApproval => Vec::new(),
             _ => return Vec::new(),
         };
-        steps.into_iter().chain(withdraw).collect()
+        let fails = self
+            .preview
+            .as_ref()
+            .is_some_and(|preview| preview.as_ref().is_err_and(|error| !error.is_unknown()));
+        steps.into_iter().filter(|(action, _)| !fails || *action != Action::Approve).chain(withdraw).collect()
     }
 
     fn decision(&self, context: &Context, note: &str) -> Markup {
         let (request, actions) = (&self.request, self.actions());
         let is_waiting = request.state() == State::AwaitingApproval
-            && actions.iter().all(|(action, _)| *action != Action::Approve);
+            && actions.iter().all(|(action, _)| *action == Action::Withdraw);
         html! {
             @if is_waiting { p.finding { (tr(m::REQUEST_WAITING)) } }
             @if !actions.is_empty() {

@@ -99,6 +99,8 @@ impl Sheet<'_> {
         use ErrorReason as R;
         let wrong = [R::PersonNotFound, R::AmbiguousKey, R::CredentialNotFound, R::IdStructureInvalid];
         self.found.0.iter().filter_map(move |(field, row, found)| match found {
+            // An agency may record the move of a person from elsewhere, whom it cannot look up.
+            Match::Failed(R::PersonNotFound) if self.form.kind == "move" => None,
             Match::Failed(reason) if wrong.contains(reason) => {
                 Some(Mistake { row: *row, ..Mistake::of(field, problem::words(*reason)) })
             }
@@ -242,8 +244,11 @@ pub fn banners(found: &Matches) -> Markup {
 
 /// The notice on the earlier pages of an event that has been sent.
 pub fn sent_notice(form: &Form, key: &str, step: &Step) -> Markup {
-    let text =
-        if matches!(step, Step::Recorded(..)) { m::EVENT_ALREADY_RECORDED } else { m::EVENT_ALREADY_SENT };
+    let text = match step {
+        Step::Recorded(review, _) if review.needs_approval => m::EVENT_PROPOSED,
+        Step::Recorded(..) => m::EVENT_ALREADY_RECORDED,
+        _ => m::EVENT_ALREADY_SENT,
+    };
     html! {
         @if step.is_sent() {
             p.finding.warning role="status" { (tr(text)) " " a href=(step.url(&form.kind, key)) { (tr(m::EVENT_SHOW_RESULT)) } }

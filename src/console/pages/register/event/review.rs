@@ -148,6 +148,8 @@ impl Review {
                         (field::shown(&field::own(".evidence", tr(m::REVIEW_EVIDENCE), tr(m::REVIEW_EVIDENCE_HELP), Input::Text), 0, &self.evidence, &[]))
                     }
                     (self.hidden(key))
+                    // Enter in a field presses the first button, and must not confirm a warning.
+                    @if is_doubtful { button type="submit" disabled hidden {} }
                     // If there is a warning, the main button leads back to the form.
                     p.actions {
                         @if is_doubtful {

@@ -8,8 +8,9 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AttestedAnswer, Consistency, HouseholdMember, Person, PersonKey, ReceiptVerdict,
 };
+use dancu_ui::json::{self, Fields as _};
 use dancu_ui::language::{Text, localize, tr};
-use dancu_ui::{json, time};
+use dancu_ui::time;
 use maud::{Markup, html};
 use serde_json::Value;
 
@@ -29,6 +30,8 @@ const ISSUED_WITHIN_MS: u64 = 60_000;
 struct Attested {
     heading: Text,
     facts: Facts,
+    /// All disclosed values.
+    values: serde_json::Map<String, Value>,
     answer: AttestedAnswer,
 }
 
@@ -73,14 +76,14 @@ async fn check(client: &Client, text: &str) -> Result<Vec<Attested>, Flaw> {
         let response = client.verify_receipt(receipt).await.map_err(Flaw::Unchecked)?;
         let is_whole = response.verdict() == ReceiptVerdict::Valid && response.missing.is_empty();
         let answer = response.attested.filter(|_| is_whole).ok_or(Flaw::Forged)?;
-        let facts = facts(&answer.method, values).ok_or(Flaw::Forged)?;
+        let facts = facts(&answer.method, values.clone()).ok_or(Flaw::Forged)?;
         let heading = match (sections.first(), &facts) {
             (None, Facts::Household(..)) => Some(m::HOUSEHOLD_TITLE),
             (None, Facts::Person(_)) => Some(m::EXTRACT_PERSON),
             (Some(first), Facts::Person(relative)) => first.heading_of(relative, &answer),
             (Some(_), Facts::Household(..)) => None,
         };
-        sections.push(Attested { heading: heading.ok_or(Flaw::Forged)?, facts, answer });
+        sections.push(Attested { heading: heading.ok_or(Flaw::Forged)?, facts, values, answer });
     }
     Ok(sections)
 }
@@ -97,7 +100,9 @@ fn facts(method: &str, mut values: serde_json::Map<String, Value>) -> Option<Fac
     let Some(Key::PersonUid(uid)) = subject.key.filter(|_| method == "ReadPersonAttributes") else {
         return None;
     };
-    values.retain(|name, value| json::kind_at(name).is_some() && !value.is_null());
+    values.retain(|name, value| {
+        Person::MESSAGE.fields.iter().any(|field| field.name == name) && !value.is_null()
+    });
     Some(Facts::Person(Person { uid, ..json::read_value(&values.into()).ok()? }.into()))
 }
 
@@ -135,6 +140,7 @@ fn genuine(sections: &[Attested]) -> Markup {
             @for (number, section) in (1..).zip(sections) { section {
                 h2 { (number) ". " (tr(section.heading)) }
                 (people::banner("", section.answer.standing()))
+                (paper::under_review(&section.values))
                 (paper::facts(&section.facts, section.answer.standing(), &people))
             } }
         }

@@ -75,6 +75,7 @@ impl Section {
                 (people::banner("", self.standing))
                 (stale_read_warning(Some(&self.meta)))
                 (facts(&self.facts, self.standing, people))
+                @if let Some(proof) = &self.proof { (under_review(&code::values(&proof.text))) }
                 @if self.proof.is_none() { p.finding.warning { strong { (tr(m::EXTRACT_UNVERIFIABLE)) } } }
             }
         }
@@ -102,6 +103,14 @@ pub(super) fn facts(facts: &Facts, standing: Standing, people: &[&Person]) -> Ma
             @if standing != Standing::Unspecified { dt { (words::name("standing")) } dd { (words::in_words(standing)) } }
         }
     }
+}
+
+/// The warning for the fields that a receipt with these values marks as under review.
+pub(super) fn under_review(values: &serde_json::Map<String, Value>) -> Markup {
+    let names = values
+        .get("under_review")
+        .and_then(|names| serde_json::from_value::<Vec<String>>(names.clone()).ok());
+    html! { @if let Some(warning) = dancu_ui::requests::under_review(&names.unwrap_or_default()) { p.finding.warning { (warning) } } }
 }
 
 /// One item of a list. A link to a relative has the relative's name, if the extract has it, and never a record number.
@@ -144,6 +153,7 @@ mod tests {
     use dancu_ui::language::spelling::english;
     use dancu_ui::language::{Language, within};
 
+    use super::super::Proof;
     use super::*;
 
     fn extract(facts: Facts, standing: Standing, receipt: Option<String>) -> Extract {

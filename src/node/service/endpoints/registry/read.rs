@@ -20,15 +20,9 @@ pub async fn one(call: &Lookup, request: ReadPersonRequest) -> Result<ReadPerson
     let view = call.read(request.options.as_ref(), Licence::may_read_whole).await?;
     let ResolvedPerson { person, resolution, standing } = call.single_person(&view, &key, "key").await?;
     let meta = call.meta_of_read(&view, person.record_revision);
-    let disputed = view.under_review(person.uid)?;
+    let resolution = view.marked(resolution, person.uid, |_| true)?;
     let person = view.shown(*person, request.options.as_ref());
     Ok(ReadPersonResponse {
-        under_review: view
-            .licence()
-            .readable_fields()
-            .filter(|field| disputed.has(*field))
-            .map(i32::from)
-            .collect(),
         meta: Some(meta),
         person: Some(person),
         resolution: Some(resolution),
@@ -135,6 +129,7 @@ fn result(
 ) -> Result<PersonResult, Status> {
     Ok(match view.admit_fetched(Some(key), fetched, field)? {
         Ok(ResolvedPerson { person, resolution, standing }) => {
+            let resolution = view.marked(resolution, person.uid, |_| true)?;
             let result = Some(person_result::Result::Person(view.shown(*person, options)));
             PersonResult { result, resolution: Some(resolution), standing: standing.into() }
         }

@@ -196,8 +196,10 @@ pub fn compare_within_budget(
     let mut verdicts = compare(view, person, claims)?;
     let disputed = view.under_review(person.uid)?;
     for verdict in verdicts.iter_mut().filter(|it| it.verdict() != Verdict::NotPermitted) {
-        verdict.under_review =
-            matching::held_in(verdict.attribute()).iter().any(|field| disputed.has(*field));
+        let mut fields = matching::held_in(verdict.attribute())
+            .iter()
+            .chain(&[dancu_proto::registry::PersonField::PhysicalStatus]);
+        verdict.under_review = fields.any(|field| disputed.has(*field));
     }
     let all_match = verdicts.iter().all(is_match);
     let mut wrong = FailedAttempts::default();

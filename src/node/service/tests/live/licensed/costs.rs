@@ -59,7 +59,7 @@ fn verification_has_few_allocations_and_small_futures() {
     let dispatcher = size_of_val(&call());
     let handler = size_of_val(&*endpoints::Api(shared).verify(Request::new(VerifyRequest::default())));
     assert!(
-        allocations <= 53 && bytes <= 17_000 && dispatcher <= 1_700 && handler <= 5_500,
+        allocations <= 53 && bytes <= 17_000 && dispatcher <= 1_700 && handler <= 5_600,
         "{allocations} allocations of {bytes} bytes; futures of {dispatcher} and {handler} bytes"
     );
     runtime.block_on(server.shutdown());

@@ -89,7 +89,9 @@ impl Types {
                     let number = decode_varint(&mut part.value.clone()).unwrap();
                     found.push(format!("{path}={number}"));
                 }
-                _ => found.push(format!("{path}={}", String::from_utf8_lossy(&part.value))),
+                // A page token may contain the byte of a line break.
+                _ => found
+                    .push(format!("{path}={}", String::from_utf8_lossy(&part.value).replace('\n', "\\n"))),
             }
         }
     }

@@ -11,7 +11,7 @@ use dancu_proto::registry::{
 };
 
 use super::super::protection::{address, commit, order};
-use super::super::questions::{Probe, Question, probes, proposal, reports, step};
+use super::super::questions::{DECIDE, Probe, Question, probes, proposal, reports, step};
 use super::*;
 
 /// The number of seeds in a default run.
@@ -223,8 +223,8 @@ impl Registers {
             .map_err(|both| format!("{method} tells it: \n{}\n{both}", self.types.request(method, message)))
     }
 
-    /// Runs one seed. Returns the number of requests that succeeded, or the description of a leak.
-    async fn search_protected(&self, secret: Secret, seed: u64) -> Result<u64, String> {
+    /// Runs one seed. Returns the methods of the requests that succeeded, or the description of a leak.
+    async fn search_protected(&self, secret: Secret, seed: u64) -> Result<Vec<&'static str>, String> {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let Scene { about, people, last_revision } = match secret {
             Secret::Past => self.seal_past(seed, &mut random).await,
@@ -263,9 +263,9 @@ impl Registers {
                 asked.push((method, message));
             }
         }
-        let mut served = 0;
+        let mut served = Vec::new();
         for (method, message) in asked {
-            served += u64::from(self.compare(method, &message).await?.is_ok());
+            served.extend(self.compare(method, &message).await?.ok().map(|_| method));
         }
         Ok(served)
     }
@@ -375,7 +375,7 @@ fn decisions(about: &About, random: &mut ChaCha8Rng) -> Vec<Question> {
 async fn licence_tells_no_protected_data_without_the_right() {
     const SECRETS: [Secret; 5] =
         [Secret::Whereabouts, Secret::Past, Secret::Whereabouts, Secret::Mark, Secret::Past];
-    let (seeds, mut served) = (seeds(SEEDS), 0);
+    let (seeds, mut served) = (seeds(SEEDS), Vec::new());
     let (first, many) = (seeds.start, seeds.end - seeds.start);
     // The history tells the mark, so these seeds share no registries with those that may read it.
     let (of_mark, others): (Vec<u64>, Vec<u64>) =
@@ -384,15 +384,22 @@ async fn licence_tells_no_protected_data_without_the_right() {
         let registers = Registers::without_people().await;
         for &seed in seeds {
             let secret = SECRETS[seed as usize % SECRETS.len()];
-            served += registers
-                .search_protected(secret, seed)
-                .await
-                .unwrap_or_else(|leak| panic!("seed {seed}, {secret:?}: {leak}\n{}", repeat(seed)));
+            served.extend(
+                registers
+                    .search_protected(secret, seed)
+                    .await
+                    .unwrap_or_else(|leak| panic!("seed {seed}, {secret:?}: {leak}\n{}", repeat(seed))),
+            );
         }
         for server in registers.servers {
             server.shutdown().await;
         }
     }
+    for method in [RESIDENTS, SUBMIT, DECIDE, "ChangeRequests/ListChangeRequests"] {
+        let count = served.iter().filter(|it| **it == method).count() as u64;
+        assert!(many < SEEDS || count > many / 2, "{method} succeeded only {count} times");
+    }
+    let served = served.len() as u64;
     println!("{many} seeds from {first}: {served} requests succeeded");
     assert!(many < SEEDS || served > 10 * many, "only {served} requests succeeded");
 }
