@@ -295,6 +295,10 @@ impl<'c> Case<'c> {
             {
                 finding.add(reason);
             }
+            if verdict.under_review {
+                finding.worsen(Outcome::PartlyCompared);
+                finding.add(Reason::UnderReview);
+            }
             // A name that has diacritics, but other ones, may be a twin's: Anh and Ánh.
             let is_folded =
                 verdict.verdict() == Verdict::Match && verdict.strength() == MatchStrength::Folded;

@@ -154,7 +154,9 @@ impl Case<'_> {
         for cell in &self.reading.bad_cells {
             finding.explain(Reason::UnreadableCell, note(cell));
             finding.marked.extend(cell.position);
-            if compared(cell).is_some() || cell.target == "personal_id" {
+            // Neither a lookup nor the standing needs the permission to compare.
+            if compared(cell).is_some() || ["personal_id", "physical_status"].contains(&cell.target.as_str())
+            {
                 finding.worsen(Outcome::Unreadable);
             }
         }

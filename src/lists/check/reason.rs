@@ -77,6 +77,8 @@ reasons! {
     UnreadableCell, "unreadable_cell", REASON_UNREADABLE_CELL;
     /// The registry did not say whether the person is alive.
     StandingUnknown, "standing_unknown", REASON_STANDING_UNKNOWN;
+    /// The person's commune is reviewing a report that a compared value of the record is wrong.
+    UnderReview, "under_review", REASON_UNDER_REVIEW;
     /// The row is hidden or ragged, or a cell was not read as written.
     Remark, "remark", REASON_REMARK;
 }

@@ -17,7 +17,8 @@ use dancu_ui::{Failure, errln};
 use super::columns::{ID_NUMBER, Mapping, TOKEN, is_letter};
 use super::layout::{Layout, SheetLayout, Understood, column_letter};
 use super::open::Purpose;
-use super::recognition::corrections::{CONFIRMED, Corrections, IGNORED, fields_of_titles};
+use super::recognition::corrections::{CONFIRMED, Corrections, IGNORED, assignment, fields_of_titles};
+use super::recognition::deaths::DATE_OF_DEATH;
 use crate::check::is_compared_field;
 use crate::m;
 
@@ -88,6 +89,12 @@ impl SavedAnswers {
         let mut answers = Corrections::new();
         for path in &paths {
             answers.extend(Mapping::load(path)?.answers);
+        }
+        // That a column stated no death was true of the rows of an earlier file, and says nothing about these.
+        for column in layout.sheets.iter().flat_map(|sheet| &sheet.columns) {
+            if column.doubt == Some(m::DOUBT_DEATHS) || column.field == DATE_OF_DEATH {
+                answers.retain(|name, answer| *name != column.column || assignment(answer).is_some());
+            }
         }
         Ok((answers, paths.iter().map(|path| localize(m::AnswersLoaded { file: path.display() })).collect()))
     }

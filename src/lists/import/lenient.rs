@@ -3,7 +3,7 @@
 //! The conversion is the same as for an import. Whenever it fails, the cell at fault is noted and left out, and the conversion
 //! starts again.
 
-use dancu_domain::matching::{STATELESS, UNDETERMINED_NATIONALITY, full_name};
+use dancu_domain::matching::full_name;
 use dancu_domain::{identifier, text};
 use dancu_messages::api;
 use dancu_proto::error::{reject, text_of};
@@ -18,7 +18,6 @@ use super::reading::cell::Cell;
 use super::reading::marks::Mark;
 use super::recognition::evidence::without_honorific;
 use super::row::{Origin, Reader, Reject, Row, plausible};
-use super::values::words::country;
 use crate::m;
 use crate::messages::message_of;
 
@@ -165,7 +164,7 @@ impl Reader {
                 json::normalise(&mut person);
                 let checked = plausible(&person, &self.today)
                     .and_then(|()| check_name(&person))
-                    .and_then(|()| check_codes(&person));
+                    .and_then(|()| check_id(&person));
                 checked.map(|()| person).map_err(|why| mapping.fault(why, &absent, index).into())
             });
             let fault = match read {
@@ -230,18 +229,12 @@ fn check_name(person: &Person) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// Checks that the personal id is a number and that each nationality is known. Any other text would differ from every record.
-fn check_codes(person: &Person) -> Result<(), Rejection> {
-    let is_known = |code: &String| {
-        country(code).is_some() || [STATELESS, UNDETERMINED_NATIONALITY].contains(&code.as_str())
-    };
+/// Checks that the personal id is a number. Any other text would differ from every record.
+fn check_id(person: &Person) -> Result<(), Rejection> {
     if !person.personal_id.is_empty()
         && person.personal_id.bytes().filter(u8::is_ascii_digit).count() < MIN_DIGITS
     {
         return Err(reject(ErrorReason::IdStructureInvalid, "personal_id", api::PERSONAL_ID_FORMAT));
-    }
-    if !person.nationalities.iter().all(is_known) {
-        return Err(reject(ErrorReason::FieldInvalid, "nationalities", m::VALUE_UNKNOWN_COUNTRY));
     }
     Ok(())
 }

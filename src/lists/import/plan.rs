@@ -3,7 +3,7 @@
 use dancu_ui::Failure;
 use dancu_ui::language::Text;
 
-use super::columns::{Mapping, written_in};
+use super::columns::{Mapping, is_letter, written_in};
 use super::layout::{FileFormat, Layout, RESULT_SHEET, SheetLayout, Skipped, Understood};
 use super::legacy::{self, Legacy};
 use super::open::{Purpose, TableFile};
@@ -93,6 +93,14 @@ pub fn plan(file: &TableFile, request: &Request<'_>) -> Result<(Layout, Vec<Plan
             planned.push((plan, otherwise));
         }
         sheets.push(sheet);
+    }
+    // A column without a header is listed only if it has values.
+    let is_column =
+        |name: &str| is_letter(name) || sheets.iter().flat_map(|it| &it.columns).any(|it| it.column == name);
+    if let Some(name) =
+        planned.iter().flat_map(|(plan, _)| plan.mapping.answers.keys()).find(|name| !is_column(name))
+    {
+        return Err(file.refuse(m::MappingAnswerWithoutColumn { column: format!("{name:?}") }));
     }
     // If no sheet seems to hold people, the best one is read, so that the user sees how it was understood.
     let best = planned.iter().rev().max_by_key(|(plan, _)| (plan.holds_people, plan.header.known));

@@ -36,6 +36,8 @@ pub struct Setup {
     pub ignores_diacritics: bool,
     /// Whether the node reports no standing, and explains nothing about documents.
     pub is_old: bool,
+    /// The names of the values that are under review in every record.
+    pub under_review: &'static [&'static str],
 }
 
 /// The registry. Every result has the uid as its token, which shows the person at whom a row ended.
@@ -115,6 +117,7 @@ impl Memory {
             if self.setup.ignores_diacritics { MatchStrength::Folded } else { MatchStrength::Canonical };
         let mut verdicts = matching::verify_within(person, &subject.claims, &|_| weakest, HIGHEST);
         for (claim, verdict) in subject.claims.iter().zip(&mut verdicts) {
+            verdict.under_review = self.setup.under_review.contains(&name(claim.attribute));
             if self.setup.forbidden.contains(&name(claim.attribute)) {
                 verdict.set_verdict(Verdict::NotPermitted);
             } else if verdict.verdict() == Verdict::NoMatch {

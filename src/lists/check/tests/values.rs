@@ -1,7 +1,7 @@
 //! How a check reads old addresses, deaths and coded values, and what it says about a near miss.
 
 use super::registry::Setup;
-use super::{AN, BINH, Desk, HAI, expect, six};
+use super::{AN, BINH, Desk, HAI, MAI, expect, six};
 
 const HOME: &str = "Phường Hoàn Kiếm, Hà Nội";
 const ELSEWHERE: &str = "Phường Bến Thành, Thành phố Hồ Chí Minh";
@@ -78,4 +78,53 @@ async fn near_miss_without_an_id_says_which_cell_to_check() {
         );
         assert!(registry.guesses().await.is_empty());
     }
+}
+
+#[tokio::test]
+async fn value_under_review_is_never_the_same() {
+    let registry = six(Setup { under_review: &["gender"], ..Setup::default() });
+    let rows = [("Nam", "partly_compared under_review"), ("Nữ", "differs under_review"), ("", "same")];
+    let rows = rows.map(|(gender, result)| (format!("{AN}|{gender}"), result));
+    expect(&registry, "Họ tên|Ngày sinh|CCCD|Giới tính", &rows).await;
+}
+
+#[tokio::test]
+async fn death_without_a_date_is_unreadable() {
+    let rows = [format!("{BINH}|02/03/2026"), format!("{AN}|không rõ"), format!("{MAI}|-")];
+    for forbidden in [&[][..], &["physical_status"]] {
+        let registry = six(Setup { forbidden, ..Setup::default() });
+        let results = Desk::csv("Họ tên|Ngày sinh|CCCD|Ngày chết", &rows).results(&registry).await;
+        assert_eq!(results, ["same", "unreadable unreadable_cell", "same"]);
+    }
+}
+
+#[tokio::test]
+async fn date_of_death_belongs_to_the_person_who_is_called_dead() {
+    let rows =
+        [(format!("{BINH}|{AN}|02/03/2026"), "same"), (format!("{AN}|{BINH}|02/03/2026"), "dead_or_missing")];
+    for header in [
+        "Họ tên người chết|Ngày sinh|CCCD|Họ tên người nhận|Ngày sinh|CCCD|Ngày chết",
+        "Người chết|||Người nhận mai táng phí|||Ngày chết\nHọ tên|Ngày sinh|CCCD|Họ tên|Ngày sinh|CCCD|",
+    ] {
+        expect(&six(Setup::default()), header, &rows).await;
+        assert!(Desk::csv(header, &[&rows[0].0]).check(&six(Setup::default())).await.0.agrees(), "{header}");
+    }
+}
+
+#[tokio::test]
+async fn place_is_read_with_its_code_but_not_beside_another_one() {
+    let (registry, unreadable) = (six(Setup::default()), "unreadable unreadable_cell");
+    let coded = [
+        (format!("{AN}|01 - Hà Nội|00070 - Phường Hoàn Kiếm"), "same"),
+        (format!("{AN}|01-TP Hà Nội|00070-Hoàn Kiếm"), "same"),
+        (format!("{AN}|79 - Thành phố Hồ Chí Minh|Bến Thành"), "differs"),
+        (format!("{AN}|01 - Hà Nội|00004 - Phường Hoàn Kiếm"), unreadable),
+    ];
+    expect(&registry, "Họ tên|Ngày sinh|CCCD|Tỉnh|Xã", &coded).await;
+    let stacked = [
+        (format!("{AN}|\"Thường trú: {ELSEWHERE}\nTạm trú: {HOME}\""), unreadable),
+        (format!("{AN}|\"Thường trú: Phường Ba Đình, Hà Nội\nTạm trú: {HOME}\""), unreadable),
+        (format!("{AN}|\"Số 9 Điện Biên Phủ,\n{HOME}\""), "same"),
+    ];
+    expect(&registry, "Họ tên|Ngày sinh|CCCD|Nơi cư trú", &stacked).await;
 }

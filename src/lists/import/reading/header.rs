@@ -138,6 +138,13 @@ impl Header {
         self.titles.get(at).is_some_and(Title::is_result)
     }
 
+    /// The name of the sheet, and the cells above the header.
+    pub fn headings(&self) -> impl Iterator<Item = &str> {
+        let depth = self.titles.first().map_or(0, |title| title.cells.len());
+        let cells = self.above.iter().rev().skip(depth).flatten();
+        cells.map(String::as_str).chain([self.by.sheet()])
+    }
+
     /// Whether a row repeats a row of the header or above it.
     pub fn repeats(&self, texts: &[&str]) -> bool {
         self.above.iter().any(|row| {
@@ -177,7 +184,12 @@ pub fn find(first: &FirstRows, known: impl Fn(&[Title]) -> usize) -> Option<Head
             whole.lines = meaning::items(own.unwrap_or_default()).into_iter().map(line).collect();
         }
         let score = known(&titles);
-        if score > best.as_ref().map_or(0, |best| best.known) {
+        // Values such as "Thường trú" and "CCCD" read like headers, and headers are shown unmasked.
+        let is_id =
+            |cell: &String| shapes::is_certain_id(bare(cell)) || shapes::is_id_without_zeros(bare(cell));
+        if score > best.as_ref().map_or(0, |best| best.known)
+            && !texts[begin..end].iter().flatten().any(is_id)
+        {
             let above = rows[..end].iter().map(|(_, row)| row.clone()).collect();
             let lines = rows[begin].0..=rows[end - 1].0;
             best =

@@ -12,8 +12,8 @@ use super::cell::Cell;
 use super::header::{self, Header, Title};
 use super::table::Body;
 use crate::import::recognition::form::RowKind;
-use crate::import::recognition::shapes;
 use crate::import::recognition::strays::InRows;
+use crate::import::recognition::{deaths, shapes};
 
 /// Values are kept of this many columns, from the left. Later columns are not recognized.
 pub const SAMPLED_COLUMNS: usize = 512;
@@ -57,6 +57,28 @@ pub struct Survey {
     pub strays: Vec<u64>,
 }
 
+/// A set of rows of people, by their indexes.
+#[derive(Clone, Default)]
+pub struct Rows(Vec<u64>);
+
+impl Rows {
+    fn insert(&mut self, row: u64) {
+        let word = (row / 64) as usize;
+        self.0.resize(self.0.len().max(word + 1), 0);
+        self.0[word] |= 1 << (row % 64);
+    }
+
+    /// Whether the set has no row.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Whether the other set has all of these rows.
+    pub fn are_among(&self, other: &Self) -> bool {
+        self.0.len() <= other.0.len() && self.0.iter().zip(&other.0).all(|(own, other)| own & !other == 0)
+    }
+}
+
 /// One column.
 #[derive(Clone, Default)]
 pub struct Column {
@@ -78,9 +100,13 @@ pub struct Column {
     pub passports: u64,
     /// The number of cells that contain a personal id.
     pub ids: u64,
+    /// The rows in which it states something.
+    pub rows: Rows,
+    /// The rows in which a cell of free text speaks of death. The first column of names also has the rows below a heading that does.
+    pub deaths: Rows,
     /// Each line of its cells on its own, if its header lists several things.
     pub lines: Vec<Column>,
-    /// Its first values, each with its line.
+    /// Its first values, each with the index of its row.
     samples: Vec<(u64, String)>,
 }
 
@@ -94,6 +120,9 @@ impl Survey {
         let mut survey =
             Self { columns: vec![Column::default(); header.titles.len()], width, ..Self::default() };
         let in_rows = InRows::new(header);
+        let Header { roles, .. } = header;
+        let first = roles.names.iter().chain(&roles.keys).next().copied().unwrap_or(0);
+        let mut is_below_deaths = header.headings().any(deaths::is_in);
         while let Some((kind, (line, row))) = body.next()? {
             let cells = row.unwrap_or_default();
             survey.width = survey.width.max(cells.len());
@@ -102,6 +131,9 @@ impl Survey {
                 continue;
             }
             if kind != RowKind::Person {
+                // A section title has a text and perhaps a number, unlike a repeated header.
+                let is_title = cells.iter().filter(|cell| !cell.is_empty()).count() <= 2;
+                is_below_deaths |= is_title && cells.iter().any(|cell| deaths::is_in(cell.text()));
                 survey.form_rows += 1;
                 survey.form_lines.extend((survey.form_lines.len() < SAMPLES).then_some(line));
                 survey.named_lines.extend((kind == RowKind::FormWithName).then_some(line));
@@ -123,21 +155,28 @@ impl Survey {
                 if at >= SAMPLED_COLUMNS {
                     continue;
                 }
-                column.sample(line, cell);
+                column.sample(survey.people, cell);
+                let is_free = !roles.is_stated && !roles.has(at);
+                if (is_below_deaths && at == first) || (is_free && deaths::is_in(cell.text())) {
+                    column.deaths.insert(survey.people);
+                }
                 if header.titles.get(at).is_some_and(|title| !title.lines.is_empty()) {
                     for (index, text) in text::lines(&cell.shown()).take(MAX_LINES).enumerate() {
                         column.lines.resize(column.lines.len().max(index + 1), Column::default());
                         let part = Cell::Text(text.to_owned());
                         column.lines[index].add(&part);
-                        column.lines[index].sample(line, &part);
+                        column.lines[index].sample(survey.people, &part);
                     }
                 }
             }
         }
-        for column in &mut survey.columns {
+        for (at, column) in survey.columns.iter_mut().enumerate() {
             let Some(legacy) = column.text.most() else { continue };
-            for (_, sample) in &mut column.samples {
+            for (row, sample) in &mut column.samples {
                 *sample = legacy.convert(sample).unwrap_or_else(|| sample.clone());
+                if !roles.has(at) && deaths::is_in(sample) {
+                    column.deaths.insert(*row);
+                }
             }
         }
         Ok(survey)
@@ -178,14 +217,17 @@ impl Survey {
     pub fn forget_rows(&mut self) {
         self.lines = Vec::new();
         for column in &mut self.columns {
-            column.samples = Vec::new();
+            (column.samples, column.rows, column.deaths) = Default::default();
             column.lines.iter_mut().for_each(|line| line.samples = Vec::new());
         }
     }
 }
 
 impl Column {
-    fn sample(&mut self, line: u64, cell: &Cell) {
+    fn sample(&mut self, row: u64, cell: &Cell) {
+        if !matches!(cell, Cell::Text(text) if text::states_nothing(text::bare(text))) {
+            self.rows.insert(row);
+        }
         if cell.is_empty() || self.samples.len() == SAMPLES {
             return;
         }
@@ -194,7 +236,7 @@ impl Column {
         let is_missing =
             text::is_unknown(value) || (value.chars().count() > 1 && text::is_placeholder(value));
         if !value.is_empty() && !is_missing {
-            self.samples.push((line, value.chars().take(SAMPLE_CHARS).collect()));
+            self.samples.push((row, value.chars().take(SAMPLE_CHARS).collect()));
         }
     }
 
@@ -216,8 +258,8 @@ impl Column {
 
     /// Its first values, each with the value of another column in the same row.
     pub fn pairs<'a>(&'a self, other: &'a Self) -> impl Iterator<Item = (&'a str, &'a str)> {
-        self.samples.iter().filter_map(|(line, own)| {
-            let at = other.samples.binary_search_by_key(line, |(line, _)| *line).ok()?;
+        self.samples.iter().filter_map(|(row, own)| {
+            let at = other.samples.binary_search_by_key(row, |(row, _)| *row).ok()?;
             Some((own.as_str(), other.samples[at].1.as_str()))
         })
     }

@@ -6,8 +6,8 @@ use dancu_domain::text;
 use dancu_ui::language::Text;
 use dancu_ui::time;
 
-use super::vocabulary::{Class, Kind};
-use super::{Column, shapes};
+use super::vocabulary::{Class, Kind, Part};
+use super::{Column, addresses, deaths, shapes};
 use crate::import::open::Purpose;
 use crate::import::values::words;
 use crate::m;
@@ -15,22 +15,18 @@ use crate::m;
 /// Dates that are older than this many years may be birth dates.
 const OLD_YEARS: u32 = 15;
 
-/// The values by which a list says that a person is dead.
-const DEAD: [&str; 6] = ["chết", "đã chết", "đã mất", "tử vong", "từ trần", "deceased"];
-
 /// Marks the columns that are in doubt. Only the first `sampled` columns can have been recognized.
 pub fn raise(columns: &mut [Column<'_>], sampled: usize, purpose: Purpose) {
     for at in 0..columns.len() {
         let (column, all) = (&columns[at], &columns[..sampled]);
-        if column.doubt.is_none()
-            && !column.is_answered
-            && !column.title.is_result()
-            && column.values.filled > 0
-        {
+        if column.doubt.is_none() && !column.is_answered && !column.title.is_result() {
             let used: Vec<&Column<'_>> =
                 all.iter().filter(|it| it.person == column.person && !it.entries().is_empty()).collect();
-            columns[at].doubt =
-                of_header(column, &used, purpose).or_else(|| of_values(column, &used, all, purpose));
+            columns[at].doubt = deaths::doubt(column, all, purpose).or_else(|| {
+                let is_filled = column.values.filled > 0;
+                is_filled
+                    .then(|| of_header(column, &used, purpose).or_else(|| of_values(column, &used, all)))?
+            });
         }
     }
 }
@@ -61,13 +57,14 @@ fn of_header(column: &Column<'_>, used: &[&Column<'_>], purpose: Purpose) -> Opt
             .contains(&why);
     let is_rival = why == m::LAYOUT_COLUMN_DUPLICATE && !used.iter().any(|other| repeats(column, other));
     let is_doubt = match kind {
+        Kind::Address if why == m::INFERRED_NO_PROVINCE => {
+            column.meaning.part == Some(Part::Commune)
+                && lacks(used, column.meaning.place.unwrap_or(addresses::USUAL))
+        }
         Kind::Address => is_rival && values.mostly(shapes::has_province),
         Kind::Id | Kind::OldId => is_misfit && !column.meaning.is_doubtful(),
         Kind::Birth => is_rival || (is_misfit && lacks(used, "birth_date")),
-        Kind::Death => {
-            is_rival
-                || (is_misfit && (lacks(used, "physical_status") || values.mostly(shapes::is_day_or_month)))
-        }
+        Kind::Death => is_rival || (is_misfit && values.mostly(shapes::is_day_or_month)),
         Kind::Gender | Kind::Male | Kind::Female => is_rival || (is_misfit && lacks(used, "gender")),
         // Payrolls have amounts under "BHXH".
         _ if kind.is_number() && !values.mostly(|number| number.len() >= 10) => false,
@@ -88,23 +85,10 @@ fn repeats(column: &Column<'_>, other: &Column<'_>) -> bool {
 }
 
 /// The doubt about a column whose header is not understood.
-fn of_values(
-    column: &Column<'_>,
-    used: &[&Column<'_>],
-    all: &[Column<'_>],
-    purpose: Purpose,
-) -> Option<Text> {
+fn of_values(column: &Column<'_>, used: &[&Column<'_>], all: &[Column<'_>]) -> Option<Text> {
     let values = column.values;
     if column.meaning.kind.is_some() || !column.is_open() {
         return None;
-    }
-    let is_dead = |text: &str| DEAD.contains(&text::nfc_trimmed(text).to_lowercase().as_str());
-    if purpose == Purpose::Import
-        && column.stated < Class::Head
-        && lacks(used, "physical_status")
-        && values.samples().any(is_dead)
-    {
-        return Some(m::DOUBT_DEATHS);
     }
     if column.meaning.is_vetoed || column.stated == Class::Organization {
         return None;

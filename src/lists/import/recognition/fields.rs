@@ -3,6 +3,7 @@
 use dancu_domain::text;
 use dancu_proto::registry::Gender;
 
+use super::deaths::DATE_OF_DEATH;
 use super::meaning::words;
 use super::vocabulary::Kind;
 use super::{Column, open, shapes};
@@ -12,7 +13,7 @@ use crate::m;
 
 /// The kinds that have one column and one field.
 pub const PLAIN: [(Kind, &str); 19] = [
-    (Kind::Death, "physical_status.since"),
+    (Kind::Death, DATE_OF_DEATH),
     (Kind::Ethnicity, "ethnicity"),
     (Kind::Nationality, "nationalities"),
     (Kind::Household, "residence_file_no"),
@@ -271,7 +272,9 @@ pub fn plain(columns: &mut [Column<'_>]) {
     let has_roles = !open(columns, |kind| kind == Kind::HouseholdRole).is_empty();
     for (kind, field) in PLAIN {
         let mut all = open(columns, |own| own == kind);
-        all.sort_by_key(|at| columns[*at].meaning.is_doubtful());
+        all.sort_by_key(|at| {
+            (kind == Kind::Death && columns[*at].values.filled == 0, columns[*at].meaning.is_doubtful())
+        });
         for at in all {
             let is_amount = |text: &str| {
                 shapes::is_figure(text)
@@ -288,7 +291,10 @@ pub fn plain(columns: &mut [Column<'_>]) {
                 _ if kind.is_number() && !columns[at].values.mostly(is_number) => {
                     m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT
                 }
-                Kind::Death if !columns[at].values.mostly(|text| shapes::year(text).is_some()) => {
+                Kind::Death
+                    if !columns[at].values.rows.is_empty()
+                        && !columns[at].values.mostly(|text| shapes::year(text).is_some()) =>
+                {
                     m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT
                 }
                 _ if columns.iter().any(|other| other.has(field)) => m::LAYOUT_COLUMN_DUPLICATE,

@@ -214,6 +214,13 @@ impl Meaning {
             }
             None => unknown.map(|name| Owner { class: Class::Unknown, name }).unwrap_or_default(),
         };
+        // Any further word may change what was lost or what happened on the day: "Ngày mất thẻ".
+        let is_qualified = |it: &Phrase| {
+            !it.unknown.is_empty()
+                || it.kinds().any(|kind| kind < Kind::Death)
+                || (it.terms.contains(&Term::Filler) && it.kinds().next().is_some())
+        };
+        let kind = kind.filter(|kind| *kind != Kind::Death || !phrases.iter().any(is_qualified));
         let place = phrases.iter().flat_map(|phrase| &phrase.terms).find_map(|term| match term {
             Term::Place(field) => Some(*field),
             _ => None,

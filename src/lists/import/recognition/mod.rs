@@ -13,6 +13,7 @@
 //! | `fields`, `addresses` | assign the columns of one person to fields |
 //! | `corrections` | applies the user's answers |
 //! | `doubts` | finds the columns that need an answer |
+//! | `deaths` | finds the columns that speak of a death which is not read |
 //! | `draft` | writes the result as a mapping |
 //! | `form` | tells the rows of people from the rows of the form |
 //! | `evidence` | looks for people in text that is passed over |
@@ -20,6 +21,7 @@
 
 mod addresses;
 pub mod corrections;
+pub mod deaths;
 mod doubts;
 pub mod draft;
 pub mod evidence;
@@ -143,7 +145,8 @@ pub fn infer<'a>(slots: Vec<Slot<'a>>, purpose: Purpose, corrections: &Correctio
     set_aside(judged);
     let mut people = people::group(judged);
     for column in judged.iter_mut().filter(|column| !column.title.is_result()) {
-        if column.values.filled == 0 {
+        // A mapping that ignored an empty column of deaths would import the dead of a later file as alive.
+        if column.values.filled == 0 && !column.meaning.is(Kind::Death) {
             column.leave(m::LAYOUT_COLUMN_EMPTY);
         } else if people[column.person].is(&column.meaning.owner) {
             column.meaning.owner = Owner::default();
@@ -187,8 +190,7 @@ fn by_values(columns: &mut [Column<'_>], purpose: Purpose) {
                 (owner.class, Meaning { kind: Some(Kind::Id), owner, ..Meaning::default() });
             continue;
         }
-        // "Người chết" has names, and not dates of death.
-        if meaning.kind.is_some_and(|kind| kind != Kind::Death) || is_foreign {
+        if meaning.kind.is_some() || is_foreign {
             continue;
         }
         let left = at.checked_sub(1).map(|left| &columns[left]).filter(|left| left.meaning.is_name());
@@ -240,6 +242,9 @@ fn set_aside(columns: &mut [Column<'_>]) {
             && !column.meaning.kind.is_some_and(Kind::is_number)
             && columns.iter().any(is_current)
         {
+            let is_replaced =
+                |it: &Column<'_>| is_current(it) && column.values.rows.are_among(&it.values.rows);
+            columns[at].doubt = (!columns.iter().any(is_replaced)).then_some(m::DOUBT_FORMER);
             columns[at].leave(m::LAYOUT_COLUMN_FORMER);
         }
     }

@@ -7,7 +7,7 @@
 use dancu_domain::text;
 
 use super::meaning::Owner;
-use super::vocabulary::{Class, Kind, RELATIONS};
+use super::vocabulary::{Class, DECEASED, Kind, RELATIONS};
 use super::{Column, open, shapes};
 use crate::import::columns::{ID_NUMBER, TOKEN};
 use crate::import::open::Purpose;
@@ -153,14 +153,15 @@ fn by_headers(columns: &mut [Column<'_>], people: &mut Vec<Person>) -> (usize, V
         };
         let is_distinct = kind.is_id()
             || column.meaning.place.is_some()
-            || matches!(
-                kind,
-                Kind::Birth | Kind::Death | Kind::Gender | Kind::SocialInsurance | Kind::HealthInsurance
-            );
+            || matches!(kind, Kind::Birth | Kind::Gender | Kind::SocialInsurance | Kind::HealthInsurance);
         columns[at].person = match (kind, linked.or(next), owner.class) {
             _ if kind.is_name() => continue,
             (Kind::Token | Kind::HouseholdRole | Kind::Household | Kind::FileNumber, ..) => main,
             (_, Some(person), _) => person,
+            (Kind::Death, _, Class::Unstated | Class::Role) => dead(&named, main, at).unwrap_or_else(|| {
+                columns[at].leave(m::DOUBT_WHOSE);
+                main
+            }),
             (_, _, Class::Unknown) if !is_distinct => {
                 columns[at].meaning.kind = None;
                 previous
@@ -179,6 +180,15 @@ fn by_headers(columns: &mut [Column<'_>], people: &mut Vec<Person>) -> (usize, V
         };
     }
     (main, unlinked)
+}
+
+/// Whose date of death the column at `at` is, if its header does not say; `None` if that is not certain. Forms put it after the
+/// claimant or the informant, so the preceding name says little.
+fn dead(named: &[Person], main: usize, at: usize) -> Option<usize> {
+    let others = || named.iter().enumerate().filter(|(index, it)| *index != main && !it.is_copy);
+    let is_mains =
+        || others().all(|(_, it)| it.start > at && named.get(main).is_none_or(|own| own.start < at));
+    named.iter().position(|person| person.owner.name == DECEASED).or_else(|| is_mains().then_some(main))
 }
 
 /// Reconsiders the columns that only their position gave to somebody other than the main person, who lacks such a column.
@@ -338,6 +348,7 @@ pub fn settle(columns: &mut [Column<'_>], people: &[Person], purpose: Purpose) {
             if !is_incidental
                 && (is_principal || !is_explained)
                 && !column.entries().is_empty()
+                && column.values.filled > 0
                 && column.meaning.kind.is_some_and(Kind::is_compared)
             {
                 column.doubt.get_or_insert(why);
@@ -345,8 +356,9 @@ pub fn settle(columns: &mut [Column<'_>], people: &[Person], purpose: Purpose) {
             match relation {
                 Some((_, field)) => column.take(field),
                 None if column.meaning.kind.is_none()
-                    || column.why() == Some(m::LAYOUT_COLUMN_EXCLUDED)
-                    || column.values.filled == 0 => {}
+                    || [m::LAYOUT_COLUMN_EXCLUDED, m::LAYOUT_COLUMN_EMPTY]
+                        .map(Some)
+                        .contains(&column.why()) => {}
                 None => column.leave(why),
             }
         }

@@ -3,10 +3,10 @@
 
 use dancu_domain::text;
 
-use super::evidence;
 use super::form::{is_caption, is_title};
 use super::meaning::Meaning;
 use super::vocabulary::{Class, Kind};
+use super::{evidence, shapes};
 use crate::import::reading::cell::Cell;
 use crate::import::reading::header::{Grid, Header};
 use crate::import::values::text::bare;
@@ -109,7 +109,12 @@ impl<'h> InRows<'h> {
         let describes = |row: &[&str]| evidence::has_name(row) && evidence::identifies(row);
         let is_person = |text: &str| {
             let has_details = text.contains(' ') && text.contains(|c: char| c.is_ascii_digit());
-            has_details && describes(&[text]) && !evidence::is_about_relative(text) && !is_own(text)
+            // A note may mention a relative, but nobody's personal id goes unchecked.
+            let has_id = || text.split(|c: char| !c.is_ascii_digit()).any(shapes::is_certain_id);
+            has_details
+                && describes(&[text])
+                && (!evidence::is_about_relative(text) || has_id())
+                && !is_own(text)
         };
         let Header { by, roles, titles, .. } = self.header;
         let is_unread = |at: &usize| (roles.is_stated || matches!(by, Grid::Delimiter(_))) && !roles.has(*at);

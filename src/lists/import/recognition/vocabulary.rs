@@ -151,6 +151,9 @@ pub const RELATIONS: [(&str, &str); 4] = [
     ("husband", "relations[2].name"),
 ];
 
+/// The name of the party whom a header calls dead.
+pub const DECEASED: &str = "deceased";
+
 /// The place of a temporary residence, which is read as the current one unless the table has that too.
 pub const TEMPORARY: &str = "temporary_residence";
 
@@ -195,7 +198,7 @@ const KINDS: [(Kind, &str); 34] = [
     (Kind::BloodType, "nhóm máu, blood type"),
     (Kind::Occupation, "nghề nghiệp"),
     (Kind::Address, "địa chỉ, nơi cư trú, address"),
-    (Kind::Death, "chết, tử vong, từ trần, ngày mất, năm mất, death"),
+    (Kind::Death, "chết, tử vong, từ trần, ngày mất, năm mất, date of death"),
     (Kind::DatePart, "ngày, tháng, năm, day, month, year"),
 ];
 
@@ -220,7 +223,7 @@ const PARTS: [(Part, &str); 5] = [
 ];
 
 /// Each string lists the synonyms for one party, after its name.
-const PARTIES: [(Class, &str); 22] = [
+const PARTIES: [(Class, &str); 23] = [
     (Class::Dependent, "dependent, người phụ thuộc, npt"),
     (Class::Dependent, "con, cháu"),
     (Class::Role, "child, trẻ, trẻ em, bé, học sinh, hs, student, pupil"),
@@ -234,6 +237,7 @@ const PARTIES: [(Class, &str); 22] = [
     (Class::Role, "customer, khách hàng, kh"),
     (Class::Role, "beneficiary, người hưởng, người thụ hưởng, đơn vị hưởng"),
     (Class::Role, "account holder, chủ tài khoản, chủ tk"),
+    (Class::Role, "deceased, người chết, người đã chết, người mất, người đã mất, người từ trần"),
     (Class::Head, "chủ hộ, head of household"),
     (Class::Relative, "father, cha, bố, ba"),
     (Class::Relative, "mother, mẹ"),

@@ -263,8 +263,8 @@ fn usual_spellings_of_ethnicities() {
         ("Kinh (Việt)", json!("01")),
         ("Khơ me", json!("05")),
         ("Hoa", json!("06")),
-        // The name takes precedence, because other lists have other codes.
-        ("04-Hoa", json!("06")),
+        // A longer code is that of another list.
+        ("3104-Hoa", json!("06")),
     ];
     let row =
         |(n, (name, _)): (usize, &(&str, Value))| format!("00119100{n:04},Lê Thị Lan,17/05/1991,Nữ,{name}");

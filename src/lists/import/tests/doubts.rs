@@ -45,6 +45,9 @@ fn ordinary_list_needs_no_answer() {
             "Ngày vào Đảng|Chức vụ|Địa chỉ|Dân tộc thiểu số|Ghi chú",
             "03/02/1975|Tổ Trưởng|Thôn 3|x|đã chuyển đi",
         ),
+        ("Ghi chú|Hóa đơn điện tử|Mai táng phí|Ngày chết", "mất thẻ|x|5000000|"),
+        ("Ngày chết|Nơi chết|Lý do giảm|Họ tên người khai", "02/03/2026|Tại nhà|Chết|Lê Thị Mai"),
+        ("Họ tên cha|Năm mất của cha", "Trần Văn Ba|1990"),
         ("Trình độ|Khu vực|Ngành", "Cao Đẳng|Hà Đông|Văn Học"),
         ("Nơi thường trú của gia đình; bản thân", HOME),
         ("Nơi thường trú|Địa chỉ liên hệ|Nơi làm việc", &format!("{HOME}|{ELSEWHERE}|{ELSEWHERE}")),
@@ -78,6 +81,8 @@ fn rival_or_unknown_personal_column_is_undecided() {
         (format!("Họ tên|Ngày sinh|CCCD|Bên nhận\n{AN}|Lê Thị Mai"), "Bên nhận"),
         (format!("Họ tên|Ngày sinh|CCCD|Diện\n{AN}|Nam"), "Diện"),
         (format!("Họ tên|Ngày sinh|CCCD|Đã chết\n{AN}|x"), "Đã chết"),
+        (format!("Họ tên|Ngày sinh|CCCD|Thôn|Xã/Phường\n{AN}|Tổ 5|Phường Bến Thành"), "Xã/Phường"),
+        (format!("Họ tên|Ngày sinh|CCCD|Địa chỉ cũ|Địa chỉ mới\n{AN}||{HOME}\n{MAI}|{HOME}|"), "Địa chỉ cũ"),
         (format!("Họ tên|Mốc|CCCD\n{AN}"), "Mốc"),
         (format!("Họ tên chồng|Ngày sinh|CCCD|Họ tên vợ\n{AN}|Lê Thị Mai"), "Họ tên vợ"),
         ("Tên chồng|Tên vợ|CCCD chồng|CCCD vợ|Giới tính\nTrần Văn An|Lê Thị Mai|001050700011|001153700022|Nữ".to_owned(), "Giới tính"),
@@ -201,4 +206,115 @@ fn import_takes_the_death_the_new_address_and_the_gender_of_the_id() {
         json!("no column for the gender"),
     ];
     check_guessed("list.csv", text.as_bytes(), &expected);
+}
+
+/// Checks that a check and an import ask about this column alone.
+fn expect_question(text: &str, column: &str) {
+    assert_eq!(undecided(&layout(text, &[])), column, "{text}");
+    let draft = guessed("list.csv", text.as_bytes()).0;
+    assert!(draft.contains(&format!("undecided = [\"{column}\"]")), "{draft}");
+}
+
+#[test]
+fn only_an_exact_header_is_a_date_of_death() {
+    let list = |title: &str| format!("Họ tên|Ngày sinh|CCCD|{title}\n{AN}|02/02/2026");
+    let field = |title: &str| layout(&list(title), &[]).sheets[0].columns[3].field.clone();
+    for title in ["Ngày mất", "Ngày, tháng, năm chết", "NGAY_TU_VONG", "Ngày chết (nếu có)", "Date of death"]
+    {
+        assert_eq!(
+            (field(title).as_str(), undecided(&layout(&list(title), &[])).as_str()),
+            ("physical_status.since", ""),
+            "{title}"
+        );
+    }
+    for title in [
+        "Ngày mất thẻ",
+        "Ngày mất việc",
+        "Ngày mất sức lao động",
+        "Ngày mất tích",
+        "Ngày chết/mất tích",
+        "Ngày qua đời",
+        "Ngày hy sinh",
+        "Ngày khai tử",
+        "Ngày hỏa táng",
+    ] {
+        assert_eq!(field(title), "", "{title}");
+        expect_question(&list(title), title);
+        assert_eq!(undecided(&layout(&list(title), &[(title, "physical_status.since")])), "", "{title}");
+    }
+}
+
+#[test]
+fn death_without_a_certain_date_or_person_is_undecided() {
+    let header = "Họ tên|Ngày sinh|CCCD";
+    let many = format!("{MAI}|Đang hưởng\n").repeat(150);
+    for (text, column) in [
+        (format!("{header}|Họ tên người khai|Ngày chết\n{AN}|Lê Thị Mai|02/02/2026"), "Ngày chết"),
+        (format!("{header}|Ngày chết\n{AN}|không rõ"), "Ngày chết"),
+        (format!("{header}|Ngày chết|Họ tên vợ|Ngày mất\n{AN}|02/02/2026|Lê Thị Mai|03/02/2026"), "Ngày mất"),
+        (
+            format!("{header}|Ngày chết|Ngày qua đời của vợ\n{AN}|02/02/2026|03/02/2026"),
+            "Ngày qua đời của vợ",
+        ),
+        (format!("{header}|Tình trạng\n{many}{AN}|Đã chết"), "Tình trạng"),
+        (format!("{header}|Ngày chết|Lý do giảm\n{AN}|02/02/2026|\n{MAI}||Chết"), "Lý do giảm"),
+        (format!("{header}|Còn sống/Đã mất\n{AN}|Đã mất"), "Còn sống/Đã mất"),
+        (format!("Họ tên người chết|Ngày sinh|CCCD\n{AN}"), "Họ tên người chết"),
+        (format!("Họ tên người chết|Ngày sinh|CCCD|Ngày chết\n{AN}|02/02/2026\n{MAI}|"), "Họ tên người chết"),
+        (format!("DANH SÁCH NGƯỜI CHẾT\n{header}\n{AN}"), "Họ tên"),
+        (format!("STT|{header}\n1|{AN}\nII|Giảm do chết||\n2|{MAI}"), "Họ tên"),
+    ] {
+        expect_question(&text, column);
+    }
+    let dated = format!("DANH SÁCH NGƯỜI CHẾT\n{header}|Ngày chết\n{AN}|02/02/2026");
+    assert_eq!(undecided(&layout(&dated, &[])), "");
+}
+
+#[test]
+fn drafted_mapping_reads_the_deaths_of_a_later_file() {
+    let list = |title: &str, cell: &str| format!("Họ tên|Ngày sinh|CCCD|{title}\n{AN}|{cell}").into_bytes();
+    for (title, kind) in [("Ngày chết", json!("deceased")), ("Ngày chết của vợ", json!(null))] {
+        let draft = guessed("list.csv", &list(title, "")).0;
+        check("list.csv", &list(title, ""), &draft, &[json!({ "/physical_status": null })]);
+        check("list.csv", &list(title, "02/02/2026"), &draft, &[json!({ "/physical_status/kind": kind })]);
+    }
+    assert!(guessed("list.csv", &list("Ngày qua đời", "")).0.contains("undecided"));
+}
+
+#[test]
+fn saved_dismissal_does_not_hide_the_deaths_of_a_later_file() {
+    let directory = tempfile::tempdir().unwrap();
+    let saved = SavedAnswers::at(Some(directory.path().join("answers")), Purpose::Check);
+    for (title, earlier, later, applies) in [
+        ("Ngày chết", "Còn sống", "02/02/2026", false),
+        ("Ngày chết", "Còn sống", "x", false),
+        ("Ghi chú", "bố đã mất", "đã chết", false),
+        ("Ngày mất thẻ", "01/01/2020", "02/02/2026", true),
+    ] {
+        let list = |cell: &str| layout(&format!("Họ tên|Ngày sinh|CCCD|{title}\n{AN}|{cell}"), &[]);
+        saved.save(&list(earlier), &answers(&[(title, "ignored")])).unwrap();
+        assert_eq!(saved.load(&list(later)).unwrap().0.contains_key(title), applies, "{title}: {later}");
+    }
+}
+
+#[test]
+fn answer_for_a_column_that_the_file_lacks_is_rejected() {
+    let text = format!("Họ tên|Ngày sinh|CCCD\n{AN}");
+    let read = read("list.csv", text.as_bytes(), "[answers]\n\"Ngay sinh\" = \"ignored\"");
+    assert!(read.is_err_and(|why| why.contains("no such column")));
+}
+
+#[test]
+fn import_rejects_a_nationality_that_is_no_code() {
+    for cell in ["Nga", "My", "Bi", "TQ", "XX", "VNM - Hoa Kỳ"] {
+        let text = format!("Họ tên|Ngày sinh|CCCD|Quốc tịch\n{AN}|{cell}");
+        check_guessed("list.csv", text.as_bytes(), &[json!("ISO 3166")]);
+    }
+}
+
+#[test]
+fn row_with_a_personal_id_is_never_the_header() {
+    let text = format!("nktHoTen|nktNgaySinh|nktSoGiayTo|nktLoaiCuTru|nktLoaiGiayTo\n{AN}|Thường trú|CCCD");
+    let sheet = layout(&text, &[]).sheets.remove(0);
+    assert_eq!((sheet.header, sheet.rows), (1..=1, 1));
 }

@@ -79,7 +79,7 @@ fn headings_and_signatures_are_not_reported() {
         "UBND PHƯỜNG LÊ LỢI|||Hà Nội, 25/12/2020",
         "Liên hệ: Đỗ Thị Nga, 0912345678",
         HEADER,
-        &format!("{AN}Mẹ: Đỗ Thị Nga, 001140000333"),
+        &format!("{AN}Mẹ: Đỗ Thị Nga, sinh năm 1940"),
         "|Tổng cộng|||150000000",
         "|Người lập biểu||Thủ trưởng đơn vị",
         "|(Ký, ghi rõ họ tên)||(Ký, ghi rõ họ tên)",
@@ -97,6 +97,7 @@ fn second_person_in_a_row_is_read_or_reported() {
         assert!(layout.sheets[0].people().len() == 2 && layout.sheets[0].missed_lines.is_empty(), "{text}");
     }
     expect(&[HEADER, &format!("{AN}Hoàng Văn Em, 07/05/1964")], 1, &[2]);
+    expect(&[HEADER, &format!("{AN}Nhận thay: Hoàng Văn Em 001064105484")], 1, &[2]);
     expect(&[&format!("{HEADER}|Họ tên cha|Năm sinh|Số CCCD"), &format!("{AN}|{EM}")], 1, &[]);
 }
 

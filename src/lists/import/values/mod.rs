@@ -10,11 +10,12 @@
 //! The submodules are:
 //!
 //! * `text.rs` cleans text, and recognizes cells without a value.
-//! * `dates.rs`, `numbers.rs` and `words.rs` each handle one type of field.
+//! * `dates.rs`, `numbers.rs`, `places.rs` and `words.rs` each handle one type of field.
 //! * `typed.rs` applies the same rules to values that are typed on the command line.
 
 pub mod dates;
 pub mod numbers;
+mod places;
 #[cfg(test)]
 mod tests;
 pub mod text;
@@ -32,6 +33,7 @@ use serde_json::{Value, json};
 use unicode_normalization::UnicodeNormalization;
 
 use self::numbers::Codes;
+use super::recognition::deaths::DATE_OF_DEATH;
 use crate::m;
 
 /// Mapping fields that combine two parts of a name.
@@ -48,6 +50,8 @@ pub struct Reader {
     usual: words::Usual,
     /// Whether to restore leading zeros that a spreadsheet removed.
     lost_zeros: bool,
+    /// Whether this is a date of death, without which a person counts as alive.
+    is_death: bool,
 }
 
 /// The type of a column.
@@ -74,6 +78,11 @@ enum Item {
     IdNumber,
     Phone,
     Unit(Codes),
+    /// An address, or a part of one.
+    Address,
+    /// The name of a commune, a district or a province.
+    UnitName,
+    Country,
     Ethnicity,
     TwoDigits,
     Household,
@@ -91,6 +100,9 @@ impl Item {
             super::columns::ID_NUMBER => Self::IdNumber,
             "phone_numbers" => Self::Phone,
             "unit_code" => Self::Unit(Codes::default()),
+            "detail" => Self::Address,
+            "commune" | "district" | "province" => Self::UnitName,
+            "nationalities" | "nationality" | "country" => Self::Country,
             "ethnicity" => Self::Ethnicity,
             "religion" => Self::TwoDigits,
             "residence_file_no" => Self::Household,
@@ -146,7 +158,8 @@ impl Reader {
             Kind::Part => return Err(m::MappingCompositeField { field: path }.into()),
         };
         let words = options.words.into_iter().map(|(text, word)| (plain(&text), word)).collect();
-        Ok(Self { column_type, words, usual: words::usual(path), lost_zeros: options.lost_zeros })
+        let is_death = path == DATE_OF_DEATH;
+        Ok(Self { column_type, words, usual: words::usual(path), lost_zeros: options.lost_zeros, is_death })
     }
 
     /// Disables the built-in words, so that only the mapping's words apply.
@@ -159,8 +172,7 @@ impl Reader {
         if self.words.is_empty() && self.usual.is_empty() {
             return None;
         }
-        let text = plain(text);
-        self.words.get(&text).map(String::as_str).or_else(|| self.usual.value(&text))
+        self.words.get(&plain(text)).map(String::as_str).or_else(|| self.usual.value(text))
     }
 
     /// Applies the survey of the column, if it contains codes of units.
@@ -190,6 +202,9 @@ impl Reader {
         }
         if let Some(word) = self.word(cell).filter(|_| !matches!(self.column_type, ColumnType::Date(_))) {
             return self.own_word(word);
+        }
+        if self.is_death && text::is_undetermined(cell) {
+            return Err(reject(ErrorReason::DateInvalid, "", m::VALUE_UNDATED_DEATH));
         }
         if text::is_unknown(cell) {
             return Ok(None);
@@ -279,6 +294,11 @@ impl Reader {
             Item::IdNumber => numbers::id_number(text, self.lost_zeros),
             Item::Phone => numbers::phone(text, self.lost_zeros),
             Item::Unit(codes) => codes.read(text, self.lost_zeros),
+            Item::Address => places::address(text),
+            Item::UnitName => places::unit_name(text),
+            Item::Country => {
+                words::country(text).map(Cow::Borrowed).ok_or_else(|| m::VALUE_UNKNOWN_COUNTRY.into())
+            }
             Item::Ethnicity => {
                 let invalid = |detail| reject(ErrorReason::FieldInvalid, "", detail);
                 return words::ethnicity(text).map_err(invalid);

@@ -54,6 +54,17 @@ pub fn is_unknown(cell: &str) -> bool {
     cell.chars().count() <= 20 && UNKNOWN.contains(&cell.to_lowercase().as_str())
 }
 
+/// Whether a cell says that there is a value, but that nobody knows it.
+pub fn is_undetermined(cell: &str) -> bool {
+    is_unknown(cell) && ["chưa rõ", "không rõ", "không xác định"].contains(&cell.to_lowercase().as_str())
+}
+
+/// Whether a cell is empty, or says that there is no value.
+pub fn states_nothing(cell: &str) -> bool {
+    cell.is_empty()
+        || (!cell.starts_with(|c: char| c.is_ascii_digit()) && is_unknown(cell) && !is_undetermined(cell))
+}
+
 /// Placeholders for a number that a person does not have, without diacritics, spaces and punctuation.
 const NO_NUMBERS: [&str; 10] = ["x", "k", "ko", "kh", "na", "none", "null", "khong", "mat", "dangcho"];
 

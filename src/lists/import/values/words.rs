@@ -58,7 +58,7 @@ const NATIONALITIES: Words = &[
     (STATELESS, "không quốc tịch, không có quốc tịch, khong quoc tich, stateless, xxa"),
     (
         UNDETERMINED_NATIONALITY,
-        "chưa xác định, chưa xác định quốc tịch, chưa xác định được quốc tịch, chua xac dinh, undetermined, \
+        "xxx, chưa xác định, chưa xác định quốc tịch, chưa xác định được quốc tịch, chua xac dinh, undetermined, \
          undetermined nationality",
     ),
 ];
@@ -82,15 +82,14 @@ pub fn usual(path: &str) -> Usual {
 
 /// The value that a text stands for in the field at `path`.
 pub fn usual_value(path: &str, text: &str) -> Option<&'static str> {
-    usual(path).value(&nfc_trimmed(text).to_lowercase())
+    usual(path).value(text)
 }
 
-/// The alpha-2 code of the country with this alpha-2 or alpha-3 code.
+/// The alpha-2 code of the country with this alpha-2 or alpha-3 code. Only capitals are a code, because "My" and "Bi" are the names
+/// of other countries without their diacritics. NGA is the code of Nigeria, but also the name of Russia.
 pub fn country(code: &str) -> Option<&'static str> {
     let mut codes = COUNTRIES.split(' ').map(|both| both.split_at(3));
-    codes
-        .find(|(long, short)| code.eq_ignore_ascii_case(long) || code.eq_ignore_ascii_case(short))
-        .map(|(_, short)| short)
+    codes.find(|(long, short)| (code == *long && code != "NGA") || code == *short).map(|(_, short)| short)
 }
 
 /// The built-in words of one field.
@@ -106,12 +105,13 @@ impl Usual {
         self.words.is_empty()
     }
 
-    /// The value of a lowercase text, which may be a code and a label: `m - nam`. A numeric code does not count, because other
+    /// The value of a text, which may be a code and a label: `M - Nam`. A numeric code does not count, because other
     /// lists have other codes. Any other code must not contradict its label.
     pub fn value(&self, text: &str) -> Option<&'static str> {
         let known = |text: &str| {
             let text = text.trim().trim_end_matches('.');
-            let word = self.words.iter().find(|(word, _)| *word == text).map(|(_, value)| *value);
+            let lowercase = nfc_trimmed(text).to_lowercase();
+            let word = self.words.iter().find(|(word, _)| *word == lowercase).map(|(_, value)| *value);
             word.or_else(|| self.has_countries.then(|| country(text)).flatten())
         };
         known(text).or_else(|| {
@@ -119,7 +119,8 @@ impl Usual {
                 text.split_once(['-', '–', ':']).filter(|(code, _)| code.trim().len() <= 3)?;
             match (known(code).filter(|_| code.contains(char::is_alphabetic)), known(label)) {
                 (Some(code), Some(label)) => (code == label).then_some(code),
-                (code, label) => label.or(code.filter(|_| self.has_countries)),
+                // Of the names of countries, only those of Viet Nam are known.
+                (code, label) => label.or(code.filter(|code| self.has_countries && *code != VIET_NAM.0)),
             }
         })
     }
@@ -136,8 +137,8 @@ pub fn examples(path: &str) -> &'static str {
     }
 }
 
-/// The code of an ethnicity from a code, a name or both: "01", "1", "Kinh", "01-Kinh". If both are given, the name
-/// counts, because other lists have other codes. `Ok(None)` if the ethnicity is unknown or has no code.
+/// The code of an ethnicity from a code, a name or both: "01", "1", "Kinh", "01-Kinh". A code of two digits must be
+/// that of the name. Longer codes are those of other lists. `Ok(None)` if the ethnicity is unknown or has no code.
 pub fn ethnicity(text: &str) -> Result<Option<String>, Text> {
     let digits = text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     let (code, name) = text.split_at(digits);
@@ -149,7 +150,8 @@ pub fn ethnicity(text: &str) -> Result<Option<String>, Text> {
         return Ok(None);
     }
     match ethnicity_named(name) {
-        Some(code) => Ok(Some(code)),
+        Some(named) if digits == 2 && named != code => Err(m::VALUE_CODE_CONTRADICTS),
+        Some(named) => Ok(Some(named)),
         None => Err(m::VALUE_UNKNOWN_ETHNICITY),
     }
 }
@@ -177,9 +179,13 @@ mod tests {
             ("blood_type", "A-", None),
             ("nationalities", "VNM - Viet Nam", Some("VN")),
             ("nationalities", "VNM", Some("VN")),
-            ("nationalities", "kor - Korea", Some("KR")),
+            ("nationalities", "KOR - Korea", Some("KR")),
             ("nationalities", "USA - Việt Nam", None),
+            ("nationalities", "VNM - Hoa Kỳ", None),
             ("nationalities", "TQ", None),
+            ("nationalities", "Nga", None),
+            ("nationalities", "NGA", None),
+            ("nationalities", "My", None),
         ] {
             assert_eq!(usual_value(field, text), value, "{text}");
         }
@@ -197,6 +203,6 @@ mod tests {
             assert_eq!(ethnicity(text), Ok(Some("01".to_owned())), "{text}");
         }
         assert_eq!(["00-Chưa có thông tin", "99 – Khác"].map(ethnicity), [Ok(None), Ok(None)]);
-        assert!(ethnicity("Hoa Kỳ").is_err());
+        assert!(ethnicity("Hoa Kỳ").is_err() && ethnicity("02 - Kinh").is_err());
     }
 }

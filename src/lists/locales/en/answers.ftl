@@ -2,8 +2,9 @@
 
 doubt-whose = it is not clear whose data the column holds
 doubt-ids = the column seems to contain personal IDs
-doubt-former = the column has a former value, and no column has the current one
-doubt-deaths = the column says that some people are dead
+doubt-former = the column has a former value, and some rows lack the current one
+doubt-deaths = the column, or a heading of the list, may say that people are dead who have no date of death
+doubt-death-header = the header may speak of a death, but some rows have no recognized date of death
 doubt-personal = the values look like personal data, but the header is not recognized
 doubt-listed = the mapping lists it as undecided
 

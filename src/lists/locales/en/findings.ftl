@@ -58,6 +58,7 @@ reason-unknown-document = the registry has no document with this number
 reason-others-document = the number of the document is another person's
 reason-unreadable-cell = a cell cannot be read
 reason-standing-unknown = whether the person is alive was not checked
+reason-under-review = the person's commune is reviewing a report that a recorded value is wrong, so the result may change
 reason-remark = the row or one of its cells is unusual: see its note
 
 ## Parts of the note on a row

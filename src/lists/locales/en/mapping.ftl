@@ -16,6 +16,7 @@ mapping-no-date-pattern = dates must name a pattern
 mapping-invalid-person = the people of a row are numbered 1, 2, 3 and so on
 mapping-several-people = an import reads one person from each row: remove the entries that have `person`
 mapping-invalid-answer = { $answer } is not an answer: expected "ignored", "confirmed" or a field such as "birth_date"
+mapping-answer-without-column = the mapping has an answer for { $column }, but the file has no such column
 
 ## Mappings that do not match the table
 

@@ -2,8 +2,9 @@
 
 doubt-whose = không rõ cột ghi thông tin của người nào
 doubt-ids = cột có vẻ ghi số định danh cá nhân
-doubt-former = cột ghi thông tin cũ, và không có cột nào ghi thông tin hiện nay
-doubt-deaths = cột ghi rằng có người đã chết
+doubt-former = cột ghi thông tin cũ, và có dòng không ghi thông tin hiện nay
+doubt-deaths = cột này hoặc tiêu đề của danh sách có thể ghi rằng có người đã chết, nhưng người đó không có ngày chết
+doubt-death-header = tên cột có thể nói về việc một người đã chết, nhưng có dòng không xác định được ngày chết
 doubt-personal = các giá trị giống thông tin cá nhân, nhưng không nhận ra tên cột
 doubt-listed = tệp ánh xạ ghi cột này là chưa quyết định
 

@@ -58,6 +58,7 @@ reason-unknown-document = sổ không có giấy tờ nào mang số này
 reason-others-document = số giấy tờ là của người khác
 reason-unreadable-cell = có ô không đọc được
 reason-standing-unknown = chưa kiểm tra người này còn sống hay không
+reason-under-review = xã, phường đang xác minh một thông tin bị báo là sai, nên kết quả có thể thay đổi
 reason-remark = dòng hoặc một ô của dòng có điểm bất thường: xem ghi chú
 
 ## Parts of the note on a row

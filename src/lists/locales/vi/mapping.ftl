@@ -16,6 +16,7 @@ mapping-no-date-pattern = `dates` phải nêu một dạng ngày
 mapping-invalid-person = những người trong một dòng được đánh số lần lượt 1, 2, 3
 mapping-several-people = mỗi dòng chỉ nhập được một người: hãy bỏ các cột có `person`
 mapping-invalid-answer = { $answer } không phải là câu trả lời: cần `ignored`, `confirmed` hoặc một mục như `birth_date`
+mapping-answer-without-column = tệp ánh xạ có câu trả lời cho { $column }, nhưng tệp không có cột này
 
 ## Mappings that do not match the table
 
