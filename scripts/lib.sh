@@ -53,6 +53,13 @@ cargo_in() {
     CXX=$PWD/scripts/compiler/clang++ env --chdir "$1" cargo "${options[@]}" "${@:2}"
 }
 
+# Runs a command with its own mounts, processes and loopback interface, all of which end with it. Needs root.
+isolated() {
+    # shellcheck disable=SC2016 # The inner shell expands it.
+    unshare --mount --net --pid --fork --mount-proc --kill-child \
+        env no_proxy='*' PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1 sh -ec 'ip link set lo up; "$@"' sh "$@"
+}
+
 # The comment at the top of the script is its help text.
 help_and_exit() {
     awk 'NR > 1 { if (!/^#/) exit; sub(/^# ?/, ""); print }' "$script"

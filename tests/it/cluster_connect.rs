@@ -69,7 +69,8 @@ async fn cluster_keeps_serving_a_channel_when_a_node_stops() {
     let addresses: Vec<String> = cluster.fleet.nodes.iter().map(Process::client_address).collect();
     api::registry(&addresses[0]).create_person(api::create("add", citizen(1))).await.unwrap();
     let certificate = cluster.certified.issuer.agency_folder.clone();
-    let mut client = client("tests/python/nodes.py", &addresses.join(","), &certificate, &personal_id(1));
+    let target = format!("ipv4:{}", addresses.join(","));
+    let mut client = client("tests/python/nodes.py", &target, &certificate, &personal_id(1));
     let mut client = client.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let (mut questions, answers) = (client.stdin.take().unwrap(), client.stdout.take().unwrap());
     let mut answers = BufReader::new(answers).lines();
