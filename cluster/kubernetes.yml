@@ -46,7 +46,7 @@ spec:
   selector: {app: dancu}
   ports: [{name: clients, port: 7001}]
 ---
-# Two of the three voters must stay up while machines are drained.
+# Two of the three voters must stay up while pods are evicted, to drain a machine or to restart the nodes.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: central, namespace: dancu}
@@ -62,9 +62,11 @@ metadata: {name: central, namespace: dancu}
 spec:
   serviceName: dancu-nodes
   replicas: 3
-  # No node is ready without a quorum, so all must start at once. Updates still replace one pod at a time.
+  # No node is ready without a quorum, so all must start at once.
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  # With Parallel, a rolling update would delete a voter while another one is down. To restart the pods, evict them as
+  # docs/deployment.md shows. The null removes the default value from an existing StatefulSet.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   selector:
     matchLabels: {app: dancu, role: central}
   template:
