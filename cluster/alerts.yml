@@ -51,7 +51,7 @@ groups:
             and dancu_backup_incomplete and dancu_backup_newest_seconds and dancu_backup_nodes and dancu_clock_seconds
             and dancu_decisions_differ_total and dancu_disk_free_bytes and dancu_disk_size_bytes and dancu_is_leader
             and dancu_leader_changes_total and dancu_nodes_left_behind_total and dancu_overloaded_total
-            and dancu_projection_mismatches_total
+            and dancu_applied_index and dancu_projection_mismatches_total
             and dancu_process_cpu_seconds_total and dancu_ready and dancu_recovery_unconfirmed and dancu_staleness_bound_seconds
             and on (job, instance) dancu_authority_expires_seconds
             and on (job, instance) dancu_certificate_expires_seconds
@@ -75,8 +75,9 @@ groups:
           description: Start the central nodes that are down. Their logs explain why no leader is elected.
 
       # A leader confirms its leadership with a majority several times a second. After ten seconds without it, nodes are no longer ready.
+      # Up to release 0.4.0, a node with an empty data directory reports 0.
       - alert: DancuNoMajority
-        expr: min by (job) (dancu_staleness_bound_seconds) > 10
+        expr: min by (job) (dancu_staleness_bound_seconds > 0) > 10
         for: 30s
         labels: {severity: page}
         annotations:
@@ -134,6 +135,7 @@ groups:
           description: The ERROR lines of its log have the reason.
 
       # The leader decides for all nodes, and the others check some decisions. A difference means a defect of dancu or a faulty machine.
+      # A node whose data has diverged from a quorum's exits before it is scraped, and raises DancuNodeDown or DancuNodeRestarts instead.
       - alert: DancuDecisionsDiffer
         expr: increase(dancu_decisions_differ_total[1h]) > 0
         labels: {severity: page}
@@ -228,8 +230,9 @@ groups:
           description: The node still applies the list, but misses later revocations. Copy the CA's current list to revoked.pem.
 
       # Such a node still answers BOUNDED_STALE reads, but does not receive suspensions of agencies and withdrawals of consents.
+      # +Inf means that no leader has confirmed the node since it started. It answers no such reads, and raises DancuNodeNotReady.
       - alert: DancuNodeStale
-        expr: dancu_staleness_bound_seconds > 900
+        expr: dancu_staleness_bound_seconds > 900 < +Inf
         for: 1m
         labels: {severity: page}
         annotations:
@@ -285,9 +288,10 @@ groups:
           description: If the disks of all nodes are lost, the registry is lost. Set [backup] on one node; see docs/backup.md.
 
       # If all disks failed now, later writes would be lost. The metric is 0 on nodes that write no backup. If backup.log_every_ms is
-      # above 20000, raise the limit to three times that interval, here and in the next rule.
+      # above 20000, raise the limit to three times that interval, here and in the next rule. A new node has nothing to back up until it has
+      # installed its first snapshot.
       - alert: DancuBackupBehind
-        expr: time() - (dancu_backup_newest_seconds > 0) > 60
+        expr: time() - (dancu_backup_newest_seconds > 0) > 60 unless dancu_applied_index == 0
         for: 1m
         labels: {severity: page}
         annotations:
@@ -361,10 +365,11 @@ groups:
           summary: "Agency {{ $labels.agency }} reads unusually many people"
           description: dancu audit find --by-agency shows the officers and purposes. dancu policy suspend blocks the agency.
 
+      # The second line covers a series that first appears with a value above 0, which has no increase.
       - alert: DancuOfficerLimitReached
         expr: >-
           sum by (job, agency) (increase(dancu_agency_officer_limit_rejections_total[1h]) > 0
-          or (dancu_agency_officer_limit_rejections_total unless dancu_agency_officer_limit_rejections_total offset 1h))
+          or (dancu_agency_officer_limit_rejections_total > 0 unless dancu_agency_officer_limit_rejections_total offset 1h))
         labels: {severity: ticket}
         annotations:
           summary: "An officer of {{ $labels.agency }} has reached the daily limit of people"

@@ -33,6 +33,7 @@ tests:
       - {series: 'dancu_replication_lag_entries{job="dancu",instance="a",node="2"}', values: '0x400'}
       - {series: 'dancu_revocation_list_expires_seconds{job="dancu",instance="a",listener="peers"}', values: '86400x400'}
       - {series: 'dancu_certificate_files_unusable{job="dancu",instance="a",listener="peers"}', values: '0x400'}
+      - {series: 'dancu_agency_officer_limit_rejections_total{job="dancu",instance="a",agency="G01"}', values: '0x400'}
       - {series: 'dancu_backup_gaps_total{job="dancu",instance="a"}', values: '0x400'}
       - {series: 'dancu_nodes_left_behind_total{job="dancu",instance="a"}', values: '0x400'}
       - {series: 'dancu_overloaded_total{job="dancu",instance="a"}', values: '0+1x400'}
