@@ -34,11 +34,14 @@ async fn cluster_sick_node_rejects_calls_at_once_while_it_is_not_ready() {
     let province = cluster.fleet.nodes[1].client_address();
     cluster.ready(1).await;
     cluster.node(0).kill().unwrap();
-    let is_unready = async || (cluster.status(1).await.staleness_bound_ms > 10_000).then_some(());
-    eventually("the end of the grace period", TIMEOUT, is_unready).await;
-    let rejected =
-        tokio::time::timeout(Duration::from_secs(30), read(province.clone(), Duration::from_secs(60)));
-    assert_eq!(rejected.await, Ok(Code::Unavailable), "the call must not be held until its deadline");
+    // A read in the second half of the grace period, and one after it.
+    for stale_ms in [5_000, 10_000] {
+        let is_stale = async || (cluster.status(1).await.staleness_bound_ms > stale_ms).then_some(());
+        eventually("a stale node", TIMEOUT, is_stale).await;
+        let rejected =
+            tokio::time::timeout(Duration::from_secs(30), read(province.clone(), Duration::from_secs(60)));
+        assert_eq!(rejected.await, Ok(Code::Unavailable), "the call must not be held until its deadline");
+    }
 
     cluster.node(0).start().unwrap();
     cluster.ready(1).await;

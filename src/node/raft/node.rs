@@ -347,7 +347,8 @@ impl Node {
     /// See [`Replica::write`].
     pub async fn write(&self, command: Command, deadline: Instant) -> Result<Reply, Error> {
         let replica = self.replica()?;
-        self.check_in_contact(replica)?;
+        // A write that has been sent keeps its deadline, because giving up would leave its outcome unknown.
+        self.quorum_deadline(replica, deadline)?;
         replica.write(command, deadline).await
     }
 
@@ -363,7 +364,7 @@ impl Node {
     ///
     /// # Errors
     /// See [`Replica::read`].
-    pub async fn read(&self, mode: ReadMode, deadline: Instant) -> Result<Reading, Error> {
+    pub async fn read(&self, mode: ReadMode, mut deadline: Instant) -> Result<Reading, Error> {
         self.metrics.count_read(match mode {
             ReadMode::Linearizable => "linearizable",
             ReadMode::AtLeast(_) => "at_least",
@@ -374,7 +375,7 @@ impl Node {
         replica.check_not_draining()?;
         if matches!(mode, ReadMode::Linearizable) {
             replica.is_responsive()?;
-            self.check_in_contact(replica)?;
+            deadline = self.quorum_deadline(replica, deadline)?;
         }
         replica.read(mode, deadline).await
     }

@@ -18,6 +18,7 @@ use std::time::Duration;
 use dancu_proto::cluster::Stall;
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::machine::now_ms;
+use tokio::time::Instant;
 
 use crate::raft::error::Error;
 use crate::raft::node::Node;
@@ -63,12 +64,17 @@ impl Node {
         }
     }
 
-    /// Checks that a call which needs a quorum is worth waiting for. Background rounds end the rejections.
-    pub(super) fn check_in_contact(&self, replica: &Replica) -> Result<(), Error> {
-        if replica.barrier.unconfirmed_for() <= grace(&self.config.raft) {
-            return Ok(());
+    /// Until when a call that needs a quorum may wait for one. Once half of the grace period has passed, that is no later than its end.
+    ///
+    /// # Errors
+    /// After the grace period, until a background round succeeds.
+    pub(super) fn quorum_deadline(&self, replica: &Replica, deadline: Instant) -> Result<Instant, Error> {
+        let grace = grace(&self.config.raft);
+        match grace.checked_sub(replica.barrier.unconfirmed_for()) {
+            Some(left) if left > grace / 2 => Ok(deadline),
+            Some(left) => Ok(deadline.min(Instant::now() + left)),
+            None => replica.in_service().and(Err(read::unconfirmed())),
         }
-        replica.in_service().and(Err(read::unconfirmed()))
     }
 
     /// Checks that writes sent to this node can succeed.
