@@ -121,12 +121,7 @@ fn answer_text(answer: &VerifyResponse) -> String {
     let row = |v: &AttributeVerdict| {
         let words = [word(v.attribute()), word(v.verdict()), word(v.strength())].map(language::word);
         let day = v.on.map(|on| localize(m::VerifyAsOf { date: dancu_ui::words::date(on) }));
-        let notes: Vec<_> = day
-            .into_iter()
-            .chain([note(v)])
-            .chain(v.under_review.then(|| localize(m::VERIFY_UNDER_REVIEW)))
-            .filter(|note| !note.is_empty())
-            .collect();
+        let notes: Vec<_> = day.into_iter().chain([note(v)]).filter(|note| !note.is_empty()).collect();
         words.into_iter().chain([notes.join("; ")]).collect()
     };
     let shown = table(
@@ -163,7 +158,8 @@ pub fn note(v: &AttributeVerdict) -> String {
         MatchStrength::Unspecified | MatchStrength::Exact | MatchStrength::Canonical => "",
     };
     let said = localize(v.note_message());
-    [compared, difference, said.as_str()]
+    let disputed = if v.under_review { tr(m::VERIFY_UNDER_REVIEW) } else { "" };
+    [compared, difference, said.as_str(), disputed]
         .into_iter()
         .filter(|note| !note.is_empty())
         .collect::<Vec<_>>()

@@ -85,7 +85,11 @@ pub fn kind_name(write: &Write) -> Text {
 /// What a request is about: the reported fields, or the kind of its write.
 pub fn subject(request: &ChangeRequest) -> String {
     let fields: Vec<String> = request.fields().map(words::in_words).collect();
+    let corrected: Vec<String> = request.corrected_fields().map(words::in_words).collect();
     match (&request.write, request.kind()) {
+        (_, Kind::Report) if (1..fields.len()).contains(&corrected.len()) => {
+            localize(m::RequestPartlyCorrected { fields: fields.join(", "), corrected: corrected.join(", ") })
+        }
         (_, Kind::Report) => localize(m::RequestReported { fields: fields.join(", ") }),
         (Some(write), Kind::Proposal) => localize(kind_name(write)),
         (_, kind) => words::in_words(kind),
@@ -138,13 +142,11 @@ pub fn facts(request: &ChangeRequest, now_ms: u64) -> Vec<(&'static str, String)
     let due = if is_overdue(request, now_ms) { localize(m::RequestOverdue { date }) } else { date };
     let closed = Some(request.closed_at_ms).filter(|at| *at != 0).map(time::local);
     let confirmed: Vec<String> = request.confirmed().map(words::doubt).collect();
-    let corrected: Vec<String> = request.corrected_fields().map(words::in_words).collect();
     let all = [
         (m::REQUEST_ID, request.id.clone()),
         (m::REQUEST_SUBJECT, subject(request)),
         (m::REQUEST_STATE, words::in_words(request.state())),
         closed.map_or((m::REQUEST_DUE, due), |closed| (m::REQUEST_CLOSED, closed)),
-        (m::REQUEST_CORRECTED, corrected.join(", ")),
         (m::REQUEST_MOVE, referred_move(request).unwrap_or_default()),
         (
             m::REQUEST_EFFECT,

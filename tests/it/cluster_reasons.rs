@@ -18,10 +18,14 @@ use dancu_harness::people::{citizen, personal_id};
 use dancu_harness::{Cluster, api};
 use tonic::Code;
 
-/// The tests for reasons that a healthy new node never returns. They make real calls, with three exceptions. For NODE_FAULT, the
+/// The tests for reasons that a healthy new node never returns. They make real calls, with these exceptions. For NODE_FAULT, the
 /// test covers the mapping from disk faults to a status. For ID_SPACE_EXHAUSTED and RECEIPT_KEY_REFUSED, the tests cover the
-/// decision on a full registry.
-const ELSEWHERE: [(ErrorReason, &str); 26] = [
+/// decision on a full registry. For approvals, and the state and the limits of change requests, they cover the decision too.
+const ELSEWHERE: [(ErrorReason, &str); 30] = [
+    (ErrorReason::ApprovalRequired, "src/domain/command/requests/tests.rs"),
+    (ErrorReason::ChangeRequestState, "src/domain/command/requests/tests.rs"),
+    (ErrorReason::ChangeRequestLimit, "src/domain/command/requests/tests.rs"),
+    (ErrorReason::ChangeRequestUnknown, "tests/it/cluster_permissions.rs"),
     (ErrorReason::FeedUnknown, "tests/it/cluster_feed.rs"),
     (ErrorReason::OtherCluster, "tests/it/cluster_lineage.rs"),
     (ErrorReason::RevisionLost, "tests/it/cluster_lineage.rs"),

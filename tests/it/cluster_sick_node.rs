@@ -44,6 +44,6 @@ async fn cluster_sick_node_rejects_calls_at_once_while_it_is_not_ready() {
     }
 
     cluster.node(0).start().unwrap();
-    cluster.ready(1).await;
-    assert_eq!(read(province, TIMEOUT).await, Code::NotFound);
+    let is_served = async || (read(province.clone(), TIMEOUT).await == Code::NotFound).then_some(());
+    eventually("a read after the leader's return", TIMEOUT, is_served).await;
 }

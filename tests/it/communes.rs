@@ -121,7 +121,7 @@ async fn commune_lists_and_counts_only_its_own_residents() {
     clerk.fails(2, &["residents", "00004"], "commune");
     bank.fails(2, &["residents", "00070"], "list_residents");
     clerk.fails(1, &["person", "get", "001190000003"], "no such person");
-    let counted = clerk.shows(0, &["stats", "population", "--by", "commune", "--exact", "--csv"]);
+    let counted = clerk.shows(0, &["stats", "--by", "commune", "--exact", "--csv"]);
     assert!(counted.lines().any(|line| line.contains("00070") && line.ends_with(",2")), "{counted}");
     assert!(!counted.contains("00004"), "{counted}");
 
@@ -146,7 +146,7 @@ async fn doubt_about_a_death_marks_every_verdict_and_receipt() {
         (&clerk, ["attributes", PERSON, "--fields", "gender"]),
     ] {
         who.does(&[&call[..], &["--receipt", &file]].concat());
-        let checked = who.shows(0, &["receipt", "verify", &file]);
+        let checked = command::run(who.arguments(&["receipt", "verify", &file])).1;
         assert!(checked.contains("UNDER REVIEW") || checked.contains("is reviewing"), "{checked}");
     }
 }

@@ -284,8 +284,13 @@ fn console_desk_takes_a_report_to_its_approval() {
     }
     assert_eq!(desk.versions(&hoa), versions + 1);
     let stranger = desk.person("Mai", "female", "1980");
-    let typed = [("id", stranger.as_str()), ("to", "phường Hoàn Kiếm, Hà Nội"), (".do", "check")];
-    shows(&clerk.post("/register/event/move", &entries(&typed)), &["Record it"]);
+    let typed = [
+        ("id", stranger.as_str()),
+        ("to", "phường Hoàn Kiếm, Hà Nội"),
+        ("kind", "permanent"),
+        (".do", "check"),
+    ];
+    shows(&clerk.post("/register/event/move", &entries(&typed)), &["the name was NOT checked"]);
     shows(&chief.page("/desk", "en"), &["Recorded today</h2>", "Nguyễn Hoa"]);
     shows(&clerk.post("/desk/residents", &entries(&[("commune", "00070")])), &["Hoa", "1990-05-18"]);
     desk.dev.interrupt();

@@ -262,7 +262,11 @@ fn holder(v: &AttributeVerdict) -> [&'static str; 3] {
 
 fn holder_json(v: &AttributeVerdict) -> Value {
     let [attribute, verdict, strength] = holder(v);
-    json!({ "attribute": attribute, "verdict": verdict, "strength": strength })
+    let mut json = json!({ "attribute": attribute, "verdict": verdict, "strength": strength });
+    if v.under_review {
+        json["under_review"] = true.into();
+    }
+    json
 }
 
 #[cfg(test)]

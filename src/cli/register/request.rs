@@ -5,8 +5,8 @@ use std::process::ExitCode;
 
 use dancu_client::Client;
 use dancu_proto::registry::{
-    ChangeRequest, ChangeRequestAction as Action, ChangeRequestResponse, DecideChangeRequestRequest, Doubt,
-    PersonField, RequestContext, WriteResponse,
+    ChangeRequest, ChangeRequestAction as Action, ChangeRequestResponse, ChangeRequestState,
+    DecideChangeRequestRequest, Doubt, PersonField, RequestContext, WriteResponse,
 };
 use dancu_runtime::machine::now_ms;
 use dancu_ui::connect::{Connect, PersonArgs};
@@ -132,6 +132,9 @@ pub fn print(output: &Output, response: ChangeRequestResponse) -> Result<ExitCod
         let next = match &written {
             Some(written) => answer::written_text(written),
             None if request.closed_at_ms != 0 => return state,
+            None if request.state() != ChangeRequestState::AwaitingApproval => {
+                localize(m::RequestDueOn { date: time::local_date(request.due_ms) })
+            }
             None => localize(m::RequestStillOpen { date: time::local_date(request.due_ms) }),
         };
         format!("{state}\n{next}")
@@ -229,7 +232,12 @@ async fn show(client: &Client, id: &str, output: &Output) -> Result<ExitCode, Fa
             ),
         }));
         let step = request.steps.last().map_or(0, |step| step.time_ms).to_string();
-        parts.extend(preview.is_some().then(|| localize(m::RequestApproveHint { id: &request.id, step })));
+        parts.extend(
+            preview
+                .as_ref()
+                .is_some_and(Result::is_ok)
+                .then(|| localize(m::RequestApproveHint { id: &request.id, step })),
+        );
         parts.join("\n\n")
     })
 }

@@ -65,6 +65,8 @@ impl Demo {
 
         chief.decide_change_request(chief.context(), step(Action::Approve)).await?;
         let (corrected, outcome) = (verdict(&bank, &key).await?, bank.change_request(id.clone()).await?);
+        let record = chief.read(key.clone(), ReadOptions::default()).await?.person.unwrap_or_default();
+        self.written.push((key, record));
         let is_applied = outcome.request.unwrap_or_default().state() == ChangeRequestState::Applied;
         narrator.check(
             is_applied && corrected.verdict() == Verdict::Match && !corrected.under_review,

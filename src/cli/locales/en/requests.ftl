@@ -28,6 +28,7 @@ residents-total = residents of { $commune }: { $count }
 residents-uncertain = former commune was divided; may live in a neighboring one
 request-in-state = request { $id }: { $state }
 request-still-open = the record has not changed yet; the request is due on { $date }
+request-due-on = the request is due on { $date }
 request-due-overdue = { $date } OVERDUE
 request-none = no requests
 request-write-fails = this write would fail now: { $cause }

@@ -28,6 +28,7 @@ residents-total = số cư dân của { $commune }: { $count }
 residents-uncertain = xã cũ đã chia tách; có thể thuộc xã, phường bên cạnh
 request-in-state = yêu cầu { $id }: { $state }
 request-still-open = hồ sơ chưa thay đổi; hạn giải quyết là { $date }
+request-due-on = hạn giải quyết là { $date }
 request-due-overdue = { $date } QUÁ HẠN
 request-none = không có yêu cầu nào
 request-write-fails = hiện không ghi được: { $cause }

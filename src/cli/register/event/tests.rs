@@ -239,7 +239,8 @@ const EXCLUSIONS: [&[&str]; 4] =
     [&["unregistered", "stays-out"], &["other", "stays-out"], &["unregistered", "role"], &["other", "role"]];
 
 /// Options that have no form field, because the console sets them itself.
-const SET_BY_CONSOLE: [&str; 19] = [
+const SET_BY_CONSOLE: [&str; 20] = [
+    "server_name",
     "check",
     "propose",
     "corrects",

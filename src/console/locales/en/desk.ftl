@@ -68,3 +68,4 @@ event-other-buttons = Other events
 communes-title = Communes of { $province }
 communes-unknown = commune not known
 communes-column = commune
+review-stranger = This person lives elsewhere, so you cannot see who has this number, and the name was NOT checked. Compare every digit with the card. A temporary or current residence gives you access only after the home commune has confirmed it.

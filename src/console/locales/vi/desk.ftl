@@ -68,3 +68,4 @@ event-other-buttons = Các việc khác
 communes-title = Các xã, phường của { $province }
 communes-unknown = chưa rõ xã, phường
 communes-column = xã, phường
+review-stranger = Người này cư trú ở nơi khác nên bạn không xem được ai mang số này, và họ tên CHƯA được đối chiếu. Hãy so từng chữ số với thẻ. Với tạm trú hoặc nơi ở hiện tại, bạn chỉ xem được hồ sơ sau khi nơi thường trú xác nhận.

@@ -423,9 +423,9 @@ impl<V: View> Desk<'_, '_, V> {
     fn seen(&self, mut person: Person) -> (Person, Reach) {
         let licence = self.at.origin.licence;
         let today = day_in_viet_nam(self.at.counters.time_ms);
-        let veil = if licence.sees_protected() { Veil::default() } else { Veil::of(&person, &today) };
-        veil.hide_values(&mut person);
-        let reach = Reach::of(&person, veil.is_drawn(), licence, &today);
+        let veil = (!licence.sees_protected()).then(|| Veil::of(&person, &today));
+        veil.iter().for_each(|veil| veil.hide_values(&mut person));
+        let reach = Reach::of(&person, veil.is_some_and(|veil| veil.is_drawn()), licence, &today);
         (person, reach)
     }
 

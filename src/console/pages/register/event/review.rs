@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dancu_client::{ClientError, request_id};
 use dancu_forms::{Change, Form, Input, Stated, cannot_check};
-use dancu_proto::registry::{Doubt, RecordChange, RequestContext};
+use dancu_proto::registry::{Doubt, ErrorReason, RecordChange, RequestContext};
 use dancu_ui::language::{Message, localize, tr};
 use dancu_ui::requests::Route;
 use dancu_ui::words;
@@ -102,7 +102,17 @@ impl Review {
     /// Adds what the user has seen and confirmed to the context of a call.
     pub fn completed(&self, context: RequestContext) -> RequestContext {
         let confirmed = self.doubts.iter().map(|doubt| (*doubt).into()).collect();
-        RequestContext { confirmed, seen_revision: self.seen, interactive: true, ..context }
+        // A notice about a stranger would reject the write without a reason that the user could confirm.
+        let interactive = !self.has_stranger();
+        RequestContext { confirmed, seen_revision: self.seen, interactive, ..context }
+    }
+
+    /// Whether the event is the move of somebody from elsewhere, whose record the agency may not read.
+    fn has_stranger(&self) -> bool {
+        self.found
+            .0
+            .iter()
+            .any(|(.., found)| matches!(found, lookup::Match::Failed(ErrorReason::PersonNotFound)))
     }
 
     /// How the event reaches the registry.
@@ -126,8 +136,10 @@ impl Review {
     /// Renders the confirmation page of the visit with this key.
     pub fn render(&self, form: &Form, key: &str, step: &Step) -> Markup {
         let form_url = visits::url(&path(&form.kind), key);
-        let has_warnings =
-            !self.doubts.is_empty() || self.change.warning().is_some() || self.findings.has_bad_card();
+        let has_warnings = !self.doubts.is_empty()
+            || self.change.warning().is_some()
+            || self.findings.has_bad_card()
+            || self.has_stranger();
         let is_doubtful = has_warnings || self.findings.conflict.is_some();
         html! {
             (form::sent_notice(form, key, step))
@@ -195,6 +207,7 @@ impl Review {
                 strong { (tr(m::EVENT_DOUBTFUL)) }
                 ul {
                     @if let Some(warning) = self.change.warning() { li { (warning) (link("place")) } }
+                    @if self.has_stranger() { li { (tr(m::REVIEW_STRANGER)) } }
                     @if self.findings.has_bad_card() { li { (tr(m::REVIEW_CARD_DOUBTFUL)) } }
                     @for doubt in &self.doubts {
                         li {

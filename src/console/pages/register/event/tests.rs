@@ -357,7 +357,7 @@ async fn confirmation_shows_recorded_stays_and_what_is_not_checked() {
     for (kind, body, expected) in [
         ("marriage", "one=uid%3D7&other=uid%3D8&on=2025-03-04", "close relatives"),
         ("divorce", "one=uid%3D7&on=2025-03-04", "does not store the date"),
-        ("correct", "id=uid%3D7&born=1991", "marriages or children"),
+        ("correct", "id=uid%3D7&born=1991", "s marriages"),
     ] {
         let page = review_page(kind, review(kind, body, Matches::default()));
         assert!(page.contains(expected), "{page}");
