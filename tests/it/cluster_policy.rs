@@ -453,3 +453,14 @@ async fn cluster_policy_files_are_applied_atomically() {
     let (code, _, err) = policy(&["delete", "know-your-customer"]);
     assert!(code == 2 && err.contains("has the policy know-your-customer"), "{err}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_policy_lowered_quota_voids_the_reserved_calls() {
+    let cluster = Cluster::start(1, 0).await;
+    let uid = create(&cluster, citizen(1)).await;
+    bank(&cluster, Agency { calls_per_day: 200_000, ..Agency::default() }).await;
+    let caller = client(&cluster, 0, "BANK", "kyc");
+    assert!(says(&caller, uid, NAME).await.unwrap());
+    bank(&cluster, Agency { calls_per_day: 1, ..Agency::default() }).await;
+    assert_eq!(says(&caller, uid, NAME).await.unwrap_err().reason(), ErrorReason::Quota);
+}

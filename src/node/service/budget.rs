@@ -51,6 +51,8 @@ pub(super) type Quotas = Mutex<HashMap<String, Arc<tokio::sync::Mutex<ReservedBl
 pub(super) struct ReservedBlock {
     left: u64,
     until_ms: u64,
+    /// The quota under which the calls were reserved. A lower one voids them.
+    calls_per_day: u64,
 }
 
 /// Calls that were taken from a block.
@@ -97,9 +99,10 @@ impl Call {
         };
         // Only one reservation runs at a time. Calls that wait for the lock then use the block that it reserved.
         let mut block = self.in_time(shared.clone().lock_owned()).await?;
-        if now_ms() >= block.until_ms {
+        if now_ms() >= block.until_ms || agency.calls_per_day < block.calls_per_day {
             block.left = 0;
         }
+        block.calls_per_day = agency.calls_per_day;
         if block.left < calls {
             let wanted = (calls - block.left)
                 .max((agency.calls_per_day / RESERVATION_DIVISOR).clamp(1, MAX_RESERVATION));
@@ -109,7 +112,7 @@ impl Call {
             let reserving = tokio::spawn(async move {
                 match reserving.await? {
                     Some(Reply::Reserved(ReservedCalls { calls, until_ms })) => {
-                        *block = ReservedBlock { left: block.left + calls, until_ms };
+                        (block.left, block.until_ms) = (block.left + calls, until_ms);
                         Ok(block)
                     }
                     _ => Err(status::internal_bug("the reply to a reservation has the wrong kind")),
