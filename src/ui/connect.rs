@@ -152,14 +152,16 @@ impl TlsArgs {
         })
     }
 
-    /// These options, or the certificates of the sandbox at `endpoints` if no certificate is specified.
+    /// These options, with the certificates of the sandbox at `endpoints` for those that are missing.
     fn or_of_sandbox(&self, endpoints: &[String]) -> Self {
-        let is_unset = self.tls.is_none() && self.operator_tls.is_none() && self.auditor_tls.is_none();
-        let Some(folders) = is_unset.then(|| sandbox::certificates(endpoints)).flatten() else {
-            return self.clone();
-        };
-        let [tls, operator_tls, auditor_tls] = folders.map(Some);
-        Self { tls, operator_tls, auditor_tls, ..self.clone() }
+        let mut all = self.clone();
+        let options = [&mut all.tls, &mut all.operator_tls, &mut all.auditor_tls];
+        for (option, folder) in
+            options.into_iter().zip(sandbox::certificates(endpoints).into_iter().flatten())
+        {
+            option.get_or_insert(folder);
+        }
+        all
     }
 }
 

@@ -30,7 +30,9 @@ pub fn mark(data: &Path, addresses: &[String]) -> Result<(), Failure> {
 pub(crate) fn certificates(endpoints: &[String]) -> Option<[PathBuf; 3]> {
     let data = Path::new(DIRECTORY);
     let nodes = std::fs::read_to_string(data.join(MARKER)).ok()?;
-    let is_sandbox = endpoints.iter().all(|endpoint| nodes.lines().any(|node| node == endpoint));
+    let is_sandbox = endpoints
+        .iter()
+        .all(|endpoint| nodes.lines().any(|node| node == endpoint.replace("localhost", "127.0.0.1")));
     let holders = ["agency-dancu-dev", "operator-local", "operator-auditor"];
     is_sandbox.then(|| holders.map(|holder| data.join("certs/clients").join(holder)))
 }

@@ -1,9 +1,10 @@
-//! Tests what clients and monitoring see of a node that is empty or partitioned.
+//! Tests what clients and monitoring see of a node that is empty, partitioned or stopping.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use dancu::proto::registry::ReadPersonRequest;
 use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, eventually};
+use rustix::process::{Pid, Signal, kill_process};
 use tonic::Code;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -46,4 +47,22 @@ async fn cluster_sick_node_rejects_calls_at_once_while_it_is_not_ready() {
     cluster.node(0).start().unwrap();
     let is_served = async || (read(province.clone(), TIMEOUT).await == Code::NotFound).then_some(());
     eventually("a read after the leader's return", TIMEOUT, is_served).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_sick_node_finishes_a_long_call_after_sigterm() {
+    let mut cluster = Cluster::start(1, 1).await;
+    cluster.ready(1).await;
+    cluster.node(0).pause().unwrap();
+    let reads = || cluster.metric_or_zero(1, "reads_total{mode=\"linearizable\"}");
+    let before = reads();
+    let call = tokio::spawn(read(cluster.fleet.nodes[1].client_address(), Duration::from_secs(60)));
+    eventually("the call to arrive", TIMEOUT, async || (reads() > before).then_some(())).await;
+    let pid = i32::try_from(cluster.fleet.nodes[1].pid().unwrap()).ok().and_then(Pid::from_raw).unwrap();
+    kill_process(pid, Signal::TERM).unwrap();
+    let signaled = Instant::now();
+    let has_drained = async || (signaled.elapsed() > Duration::from_secs(7)).then_some(());
+    eventually("the time after which idle connections are closed", TIMEOUT, has_drained).await;
+    cluster.node(0).resume().unwrap();
+    assert_eq!(call.await.unwrap(), Code::NotFound);
 }

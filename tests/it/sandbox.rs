@@ -1,7 +1,7 @@
 //! Tests that the sandbox, `dancu dev --sample`, responds as `docs/sandbox.md` says.
 
 use dancu_harness::browser::Browser;
-use dancu_harness::command::{VARIABLES, dancu};
+use dancu_harness::command::{VARIABLES, dancu, run};
 use dancu_harness::dev::{Dev, base_port};
 
 use crate::register_tools::Clerk;
@@ -57,4 +57,12 @@ fn sandbox_responds_as_its_page_says_also_after_an_interrupted_start() {
     let desk = Browser::of(console.current_dir(directory.path())).page("/desk", "en");
     assert!(desk.contains("Mai Thị Xuân"), "the console needs no certificate options: {desk}");
     dev.interrupt();
+}
+
+#[test]
+fn sandbox_does_not_take_over_another_cluster() {
+    let directory = tempfile::tempdir().unwrap();
+    Dev::start(directory.path()).interrupt();
+    let (code, _, err) = run(["dev", "--sample", "--data", directory.path().to_str().unwrap()]);
+    assert!(code == 2 && err.contains("is not a sandbox"), "{err}");
 }

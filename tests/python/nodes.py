@@ -41,6 +41,8 @@ SEVERAL_NODES = [
     ("grpc.http2.max_pings_without_data", 0),
     # By default, a node that was down for long stays unused for up to two minutes.
     ("grpc.max_reconnect_backoff_ms", 5000),
+    # By default, the name is looked up at most every 30 seconds, in which a rolling restart can give all nodes new addresses.
+    ("grpc.dns_min_time_between_resolutions_ms", 1000),
 ]
 
 if __name__ == "__main__":

@@ -84,8 +84,9 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let issuer = Issuer::of(&data.join(CERTIFICATES), AGENCY).map_err(Failure::fault)?;
     let configs = (0..).zip(NODES).map(|(i, node)| config(&data, &issuer, base_port + i, node));
     let configs = configs.collect::<Result<_, _>>()?;
-    let sample =
-        (args.sample || sandbox::is_at(&data)).then(|| sample::Agencies::issue(&issuer)).transpose()?;
+    let sample = sample::claim(&data, args.sample, data.join(PORT_FILE).exists())?
+        .then(|| sample::Agencies::issue(&issuer))
+        .transpose()?;
     let dev = Dev { configs, issuer, data: &data, sample };
     check_ports_are_free(&dev.configs)?;
     let mut nodes = try_join_all(dev.configs.iter().cloned().map(Serving::start)).await?;

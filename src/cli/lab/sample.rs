@@ -28,6 +28,9 @@ const PEOPLE: &str = include_str!("sample.json");
 /// The size of the synthetic population.
 const POPULATION: u64 = 10_000;
 
+/// The file that reserves a data directory for a sandbox, which may still be incomplete.
+const CLAIMED: &str = "sandbox-started";
+
 const COMMUNE: &str = "UBND.00070";
 /// The test people whose whereabouts are protected, and whose birth date is under review.
 const PROTECTED: &str = "001192900006";
@@ -56,6 +59,21 @@ impl Agencies {
             commune_chief: issue(officer("chief", "chief"))?,
         })
     }
+}
+
+/// Whether the directory `data` is for a sandbox. If one `is_wanted`, a directory without a cluster becomes one.
+pub fn claim(data: &Path, is_wanted: bool, has_cluster: bool) -> Result<bool, Failure> {
+    let file = data.join(CLAIMED);
+    if is_wanted && !file.exists() {
+        if has_cluster {
+            return Err(Failure::Input(format!(
+                "{} has a cluster that is not a sandbox, and --sample would overwrite its policies: choose another directory with --data",
+                data.display()
+            )));
+        }
+        File::create(&file).map_err(|error| file_failure("write", &file, &error))?;
+    }
+    Ok(file.exists())
 }
 
 /// Fills the cluster with these client addresses, unless its directory `data` says that this has been done.
