@@ -104,6 +104,11 @@ impl Account {
         titles
     }
 
+    /// The titles of the undecided columns.
+    pub fn undecided_titles(&self) -> Vec<String> {
+        self.layout.iter().flat_map(|layout| layout.undecided()).map(|it| it.column.clone()).collect()
+    }
+
     /// A warning about the undecided columns, and one for each sheet that may have people who are not checked, although the user did
     /// not exclude them.
     pub fn missed(&self) -> impl Iterator<Item = String> {

@@ -131,6 +131,11 @@ impl Summary {
         self.account.not_compared()
     }
 
+    /// The titles of the undecided columns.
+    pub fn undecided_titles(&self) -> Vec<String> {
+        self.account.undecided_titles()
+    }
+
     /// How each sheet and column was treated.
     pub fn account(&self) -> Vec<Section> {
         self.account.sections(without_advice)

@@ -11,9 +11,10 @@ use super::access::Access;
 use super::case::{Case, Step};
 use super::finding::{Finding, Outcome};
 use super::namesakes::Searches;
+use super::reason::Reason;
 use super::registry::Registry;
 use super::repeats::{Kind, Repeats};
-use crate::import::{Reader, Row};
+use crate::import::{Reader, Row, exclude_each_other};
 use crate::messages::with_field;
 
 /// The API's limit on the subjects of one call.
@@ -87,7 +88,27 @@ impl Verifier {
     }
 
     /// The finding for a row, from the cases of its people.
-    fn conclude(&self, line: u64, cases: Vec<Case<'_>>) -> Finding {
+    fn conclude(&self, line: u64, mut cases: Vec<Case<'_>>) -> Finding {
+        let columns = match self.reader.people(line) {
+            1 => Vec::new(),
+            _ => self.reader.layout().sheets[self.reader.locate(line).0].people(),
+        };
+        let label = |index| {
+            columns.iter().find(|column| column.person == index).map_or("", |column| column.column.as_str())
+        };
+        for at in 1..cases.len() {
+            let own = &cases[at].reading;
+            // If the number is not the earlier person's, that person's result says so.
+            let is_same = |earlier: &Case<'_>| {
+                earlier.finding.outcome == Outcome::Same
+                    && earlier.reading.person.personal_id == own.person.personal_id
+                    && exclude_each_other(label(earlier.reading.index), label(own.index))
+            };
+            if !own.person.personal_id.is_empty() && cases[..at].iter().any(is_same) {
+                cases[at].finding.worsen(Outcome::SharedNumber);
+                cases[at].finding.add(Reason::SharedNumber);
+            }
+        }
         let is_repeated =
             cases.iter().all(|case| case.repeats.iter().any(|repeat| repeat.kind == Kind::SamePerson));
         let mut people =
@@ -97,10 +118,6 @@ impl Verifier {
         {
             return only;
         }
-        let columns = self.reader.layout().sheets[self.reader.locate(line).0].people();
-        let label = |index| {
-            columns.iter().find(|column| column.person == index).map_or("", |column| column.column.as_str())
-        };
         Finding::of_people(line, people.collect(), label)
     }
 

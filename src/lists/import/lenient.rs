@@ -231,9 +231,10 @@ fn check_name(person: &Person) -> Result<(), Rejection> {
 
 /// Checks that the personal id is a number. Any other text would differ from every record.
 fn check_id(person: &Person) -> Result<(), Rejection> {
-    if !person.personal_id.is_empty()
-        && person.personal_id.bytes().filter(u8::is_ascii_digit).count() < MIN_DIGITS
-    {
+    let id = &person.personal_id;
+    // One letter is a typing error, but a word may say that the number is somebody else's.
+    let has_word = id.split(|c: char| !c.is_alphabetic()).any(|word| word.chars().count() > 1);
+    if !id.is_empty() && (has_word || id.bytes().filter(u8::is_ascii_digit).count() < MIN_DIGITS) {
         return Err(reject(ErrorReason::IdStructureInvalid, "personal_id", api::PERSONAL_ID_FORMAT));
     }
     Ok(())

@@ -93,6 +93,7 @@ pub(crate) use self::reading::bytes::open as open_text;
 pub(crate) use self::reading::csv::Quotes;
 pub(crate) use self::reading::lines::MAX_LINE;
 pub use self::recognition::corrections::{CONFIRMED, Corrections, IGNORED};
+pub(crate) use self::recognition::exclude_each_other;
 pub use self::row::{Origin, Reader, Reject, Row};
 use self::session::Import;
 pub use self::session::{compared, is_known};

@@ -239,9 +239,15 @@ fn added_columns(format: Format, reader: &Reader, summary: &Summary) -> Vec<Colu
     };
     let mut columns: Vec<Column> = contents.iter().enumerate().map(column).collect();
     // A CSV file has no summary sheet, so the header of an empty column says what the results do not cover.
-    let not_compared = summary.not_compared();
-    if format == Format::Csv && !not_compared.is_empty() {
-        columns.push(Column::new(&localize(m::CopyNotCompared { columns: not_compared.join(", ") }), 0));
+    let (undecided, mut others) = (summary.undecided_titles(), summary.not_compared());
+    others.retain(|title| !undecided.contains(title));
+    let gaps = [
+        (!undecided.is_empty()).then(|| localize(m::CopyUndecided { columns: undecided.join(", ") })),
+        (!others.is_empty()).then(|| localize(m::CopyNotCompared { columns: others.join(", ") })),
+    ];
+    let gaps: Vec<String> = gaps.into_iter().flatten().collect();
+    if format == Format::Csv && !gaps.is_empty() {
+        columns.push(Column::new(&gaps.join("; "), 0));
     }
     columns
 }

@@ -196,3 +196,28 @@ async fn values_on_the_lines_of_one_cell_are_checked() {
         assert_eq!(summary.warnings(), [""; 0]);
     }
 }
+
+#[tokio::test]
+async fn one_person_is_not_both_husband_and_wife() {
+    let couple =
+        outcomes("Họ tên chồng|Ngày sinh|CCCD|Họ tên vợ|Ngày sinh|CCCD", &[format!("{AN}|{AN}")]).await;
+    assert_eq!(couple.0, ["shared_number same shared_number"]);
+    let rows = [format!("{LAN}|{MAI}"), format!("{HAI}|{HAI}")];
+    let children = outcomes("Họ tên|Ngày sinh|CCCD|Họ tên mẹ|Ngày sinh|CCCD", &rows).await;
+    assert_eq!(children.0, ["same same same", "shared_number same shared_number"]);
+}
+
+#[tokio::test]
+async fn number_among_words_is_unreadable() {
+    let rows = ["Trần Văn An|17/05/1950|CCCD số 001050700011".to_owned()];
+    assert_eq!(outcomes("Họ tên|Ngày sinh|Số CCCD", &rows).await.0, ["unreadable"]);
+}
+
+#[tokio::test]
+async fn last_header_of_a_csv_copy_tells_undecided_columns_from_others() {
+    let desk = Desk::csv("STT|Họ tên|Ngày sinh|CCCD|Ghi chú", &[format!("1|{AN}|đã mất")]);
+    let (list, copy) = (List::open(&desk.list, None).unwrap(), desk.directory.path().join("copy.csv"));
+    Check::against(six(Setup::default()), list, &copy).await.unwrap().run(false, |_| {}).await.unwrap();
+    let text = std::fs::read_to_string(copy).unwrap();
+    assert!(text.contains("dancu: UNDECIDED: Ghi chú; not compared: STT"), "{text}");
+}

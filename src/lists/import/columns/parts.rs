@@ -17,7 +17,7 @@ use crate::m;
 const CARDS: [&str; 2] = ["citizen_id_card", "identity_card"];
 
 /// The parts of an address that a mapping can assign besides its fields, in the order in which they follow its `detail`.
-const ADDRESS_PARTS: [&str; 4] = ["hamlet", "commune", "district", "province"];
+const ADDRESS_PARTS: [&str; 5] = ["street", "hamlet", "commune", "district", "province"];
 
 /// The parts of the birth date that a mapping can assign.
 const DATE_PARTS: [&str; 3] = ["day", "month", "year"];
@@ -69,11 +69,11 @@ fn joined_date(parts: &Value) -> Result<Value, Rejection> {
 /// Joins the parts of an address into its `detail`. A commune without its kind gets one, or it could be taken for a street.
 fn join_address(address: &mut Value) {
     let mut take = |part: &str| Some(address.as_object_mut()?.remove(part)?.as_str()?.to_owned());
-    let [hamlet, commune, district, province] = ADDRESS_PARTS.map(&mut take);
+    let [street, hamlet, commune, district, province] = ADDRESS_PARTS.map(&mut take);
     let detail = take("detail");
     let joined = |kind: &str| {
         let commune = commune.as_ref().map(|name| format!("{kind}{name}"));
-        let parts = [&detail, &hamlet, &commune, &district, &province];
+        let parts = [&detail, &street, &hamlet, &commune, &district, &province];
         parts.into_iter().flatten().map(String::as_str).collect::<Vec<_>>().join(", ")
     };
     let has_commune = |text: &String| {

@@ -251,6 +251,12 @@ impl Column {
             && self.samples().filter(|value| test(value)).count() * 2 >= self.samples.len()
     }
 
+    /// Whether any of its cells is a date with a day.
+    pub fn has_full_date(&self) -> bool {
+        [self.orders, self.stored, [self.open, self.digits[8]]] != [[0; 2]; 3]
+            || self.samples().any(|text| text.split(['/', '-', '.']).count() == 3)
+    }
+
     /// Whether at least half of its cells have several lines, below a header that lists several things.
     pub fn is_stacked(&self) -> bool {
         self.lines.get(1).is_some_and(|second| second.filled * 2 >= self.filled)

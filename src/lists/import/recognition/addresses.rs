@@ -8,10 +8,20 @@ use crate::m;
 /// The field of an address whose header does not say which one it is.
 pub const USUAL: &str = "permanent_residence";
 
+/// The fields for the parts of an address below its commune.
+const LOCAL_FIELDS: [&str; 3] = ["detail", "street", "hamlet"];
+
 /// The columns of one address, each with its part.
 struct Address {
     place: Option<&'static str>,
     parts: Vec<(Part, usize)>,
+}
+
+impl Address {
+    /// The parts below the commune. Several may be of one kind, as "Số nhà" and "Đường" are.
+    fn local(&self) -> impl Iterator<Item = &(Part, usize)> {
+        self.parts.iter().filter(|(part, _)| *part < Part::Commune)
+    }
 }
 
 /// Assigns all addresses. One whose header specifies the field takes precedence over a bare "Địa chỉ".
@@ -33,7 +43,11 @@ pub fn assign(columns: &mut [Column<'_>]) {
         let continues = |last: &&mut Address| {
             let is_near = last.parts.last().is_some_and(|(_, before)| at - before <= 2);
             let is_same = if place.is_some() { place == last.place } else { is_near };
-            let has_room = last.parts.iter().all(|known| known.0 != part && !is_complete(known));
+            let local = last.local().count();
+            let may_repeat =
+                part < Part::Commune && local == last.parts.len() && columns[at].meaning.part.is_some();
+            let has_room = (part >= Part::Commune || local < LOCAL_FIELDS.len())
+                && last.parts.iter().all(|known| (may_repeat || known.0 != part) && !is_complete(known));
             is_same && has_room && !is_complete(&(part, at))
         };
         match addresses.last_mut().filter(continues) {
@@ -81,8 +95,13 @@ fn take(columns: &mut [Column<'_>], address: &Address, place: &str) -> bool {
         Some(_) => None,
         None => (!is_named).then_some(m::INFERRED_NO_PROVINCE),
     };
+    let has_repeats =
+        address.local().count() > usize::from(has(Part::Detail)) + usize::from(has(Part::Hamlet));
     for (part, at) in &address.parts {
-        let part = ["detail", "hamlet", "commune", "district", "province"][*part as usize];
+        let part = match address.local().position(|(_, own)| own == at) {
+            Some(position) if has_repeats => LOCAL_FIELDS[position],
+            _ => ["detail", "hamlet", "commune", "district", "province"][*part as usize],
+        };
         match why {
             Some(why) => columns[*at].leave(why),
             None => columns[*at].take(&format!("{place}.{part}")),

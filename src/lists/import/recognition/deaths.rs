@@ -19,9 +19,10 @@ use crate::m;
 /// The field of a date of death.
 pub const DATE_OF_DEATH: &str = "physical_status.since";
 
-/// Mất also means "lost", so it needs a second word, unless it is the whole text.
+/// Mất also means "lost", so it needs a second word or a date, unless it is the whole text.
 const PHRASES: &str = "chết, tử vong, từ trần, qua đời, hy sinh, hi sinh, khai tử, báo tử, chứng tử, hỏa táng, hoả táng, an táng, \
-    ngày mai táng, đã mất, người mất, ngày mất, năm mất, mất ngày, mất năm, mất tích, death, dead, died, deceased";
+    ngày mai táng, đã mất, người mất, ngày mất, năm mất, mất ngày, mất tháng, mất năm, mất tích, death, dead, died, \
+    deceased";
 
 /// Whether a text speaks of death.
 pub fn is_in(text: &str) -> bool {
@@ -32,7 +33,11 @@ pub fn is_in(text: &str) -> bool {
     });
     text.contains(char::is_alphabetic) && {
         let spaced = format!(" {} ", words(text).join(" "));
-        spaced == " mất " || SPACED.iter().any(|phrase| spaced.contains(phrase))
+        // The month may be written as T12.
+        let is_date = |rest: &str| rest.trim_start_matches("t ").starts_with(char::is_numeric);
+        spaced == " mất "
+            || spaced.split(" mất ").skip(1).any(is_date)
+            || SPACED.iter().any(|phrase| spaced.contains(phrase))
     }
 }
 
@@ -65,7 +70,15 @@ pub(super) fn doubt(column: &Column<'_>, all: &[Column<'_>], purpose: Purpose) -
     let explains = |date: &Column<'_>| {
         values.rows.are_among(&date.values.rows) && (is_detail || date.person == column.person)
     };
-    if column.stated <= Class::Unknown && why != Some(m::DOUBT_WHOSE) && dates().any(explains) {
+    // Beside "Họ tên người chết", a party such as "Người đi khai tử" is not the one who died.
+    let is_dead = |it: &Column<'_>| {
+        it.has("birth_name") && is_in_header(&it.title) && dates().any(|date| date.person == it.person)
+    };
+    let is_bystander = column.stated == Class::Stranger && is_set_aside && all.iter().any(is_dead);
+    if (column.stated <= Class::Unknown || is_bystander)
+        && why != Some(m::DOUBT_WHOSE)
+        && dates().any(explains)
+    {
         return None;
     }
     Some(match why {

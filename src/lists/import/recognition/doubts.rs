@@ -58,7 +58,11 @@ fn of_header(column: &Column<'_>, used: &[&Column<'_>], purpose: Purpose) -> Opt
     let is_rival = why == m::LAYOUT_COLUMN_DUPLICATE && !used.iter().any(|other| repeats(column, other));
     let is_doubt = match kind {
         Kind::Address if why == m::INFERRED_NO_PROVINCE => {
-            column.meaning.part == Some(Part::Commune)
+            // "Thường trú" may also have tick marks, and a bare "Địa chỉ" only hamlets.
+            let is_residence = column.meaning.place.is_some_and(|place| place.ends_with("residence"));
+            let is_address = |text: &str| (is_residence && text.contains(' ')) || shapes::has_province(text);
+            let part = column.meaning.part;
+            (part == Some(Part::Commune) || (part != Some(Part::Hamlet) && values.samples().any(is_address)))
                 && lacks(used, column.meaning.place.unwrap_or(addresses::USUAL))
         }
         Kind::Address => is_rival && values.mostly(shapes::has_province),

@@ -37,6 +37,7 @@ use dancu_ui::language::Text;
 
 pub use self::corrections::Corrections;
 use self::meaning::{Meaning, Owner};
+pub use self::people::exclude_each_other;
 use self::vocabulary::{Class, Kind};
 use super::columns::{Detailed, ID_NUMBER, TOKEN};
 use super::open::Purpose;

@@ -6,7 +6,7 @@
 
 use dancu_domain::text;
 
-use super::meaning::Owner;
+use super::meaning::{Meaning, Owner};
 use super::vocabulary::{Class, DECEASED, Kind, RELATIONS};
 use super::{Column, open, shapes};
 use crate::import::columns::{ID_NUMBER, TOKEN};
@@ -205,8 +205,15 @@ fn by_evidence(columns: &mut [Column<'_>], people: &mut Vec<Person>, main: usize
         let follows = people[main].start < *start;
         let is_label = follows && owner.class == Class::Head;
         let mut is_mains = match sort(column) {
-            // A family has these in common, and the gender of a parent needs no column.
-            Some(Kind::Address | Kind::Ethnicity | Kind::Nationality) => people[holder].is_relative(),
+            Some(Kind::Address | Kind::Ethnicity | Kind::Nationality) if people[holder].is_relative() => {
+                let is_shared = is_shared(columns, people, at, is_label);
+                if !is_shared && follows && column.values.filled > 0 {
+                    columns[at].doubt = Some(m::DOUBT_WHOSE);
+                    continue;
+                }
+                is_shared
+            }
+            // The gender of a parent needs no column.
             Some(Kind::Gender) => is_label || ["father", "mother"].contains(&owner.name.as_str()),
             _ => is_label,
         };
@@ -234,6 +241,32 @@ fn by_evidence(columns: &mut [Column<'_>], people: &mut Vec<Person>, main: usize
             columns[at].person = main;
         }
     }
+}
+
+/// Whether an address, an ethnicity or a nationality after a relative's name is certainly the main person's.
+fn is_shared(columns: &[Column<'_>], people: &[Person], at: usize, is_label: bool) -> bool {
+    let (column, holder) = (&columns[at], &people[columns[at].person]);
+    if column.meaning.is(Kind::Address) {
+        // A family lives together, unlike a declarant or a proxy.
+        return holder.owner.class == Class::Head || holder.owner.name == "parent" || is_kin(&holder.owner);
+    }
+    // If the preceding relative is only named, this one has no columns either. Wards export the ethnicity without a header.
+    let is_second_name = people.iter().any(|it| it.is_relative() && it.start + 1 == holder.start);
+    let has_keys = of(columns, column.person).any(|it| it.index < at && is_key(it));
+    column.title.parts.is_empty() || (!has_keys && (is_label || is_second_name))
+}
+
+fn is_kin(owner: &Owner) -> bool {
+    RELATIONS.iter().any(|(party, _)| *party == owner.name)
+}
+
+/// Whether two headers cannot mean one person, as with a husband and a wife. A beneficiary may well be the account holder.
+pub fn exclude_each_other(one: &str, other: &str) -> bool {
+    let owners = [one, other].map(|header| Meaning::of_cell(header).owner);
+    let is_family = |it: &Owner| {
+        is_kin(it) || matches!(it.class, Class::Unstated | Class::Dependent) || it.name == "child"
+    };
+    owners[0] != owners[1] && owners.iter().any(is_kin) && owners.iter().all(is_family)
 }
 
 /// A position says nothing if an earlier person's column stands between a name and the column: "Tên A | Tên B | CCCD A | Giới tính".
@@ -300,11 +333,12 @@ pub fn order(columns: &mut [Column<'_>], people: &mut Vec<Person>) {
     *people = order.into_iter().map(|at| people[at].clone()).collect();
 }
 
-/// Whether a person's columns can identify a record. A name needs a full birth date, or a birth year and an address.
+/// Whether a person's columns can identify a record in any row. A name needs a full birth date, or a birth year and an address.
 fn is_identifiable(columns: &[Column<'_>], person: usize) -> bool {
     let has = |test: &dyn Fn(&str) -> bool| of(columns, person).flat_map(Column::fields).any(test);
-    let has_birthday = of(columns, person)
-        .any(|it| it.has("birth_date.day") || (it.has("birth_date") && !it.values.mostly(shapes::is_year)));
+    let is_full = |it: &Column<'_>| !it.values.mostly(shapes::is_year) || it.values.has_full_date();
+    let has_birthday =
+        of(columns, person).any(|it| it.has("birth_date.day") || (it.has("birth_date") && is_full(it)));
     let has_address = has(&|field| field.contains("residence.") || field.contains("place"));
     has(&|field| {
         ["personal_id", "old_id_numbers", ID_NUMBER, TOKEN].contains(&field) || field.ends_with(".number")

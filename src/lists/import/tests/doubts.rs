@@ -318,3 +318,86 @@ fn row_with_a_personal_id_is_never_the_header() {
     let sheet = layout(&text, &[]).sheets.remove(0);
     assert_eq!((sheet.header, sheet.rows), (1..=1, 1));
 }
+
+#[test]
+fn column_after_another_person_is_not_taken_for_the_first() {
+    for (titles, cells, column) in [
+        ("Họ tên mẹ|Năm sinh|Quốc tịch", "Kim Min Ji|1930|KR".to_owned(), "Quốc tịch"),
+        ("Họ tên mẹ|Quốc tịch", "Kim Min Ji|KR".to_owned(), "Quốc tịch"),
+        ("Họ tên mẹ|Ngày sinh|CCCD|Dân tộc", format!("{MAI}|Tày"), "Dân tộc"),
+        (
+            "Ngày chết|Người khai|Quan hệ|Nơi cư trú",
+            format!("01/12/2025|Trần Văn Minh|Con|{HOME}"),
+            "Nơi cư trú",
+        ),
+    ] {
+        expect_question(&format!("Họ tên|Ngày sinh|CCCD|{titles}\n{AN}|{cells}"), column);
+    }
+    for (titles, expected) in [("Họ tên cha|Họ tên mẹ", "111111"), ("Ghi chú|Họ tên chủ hộ", "111--1")]
+    {
+        let layout =
+            layout(&format!("Họ tên|Ngày sinh|CCCD|{titles}|Dân tộc\n{AN}|Trần Văn Ba|Lê Thị Tư|Tày"), &[]);
+        assert_eq!((people(&layout).as_str(), undecided(&layout).as_str()), (expected, ""), "{titles}");
+    }
+}
+
+#[test]
+fn one_full_birth_date_makes_a_further_person_identifiable() {
+    let years = format!("{MAI}|Lý Văn Sen|1920\n").repeat(120);
+    let text = format!("Họ tên|Ngày sinh|CCCD|Họ tên cha|Ngày sinh cha\n{years}{AN}|Trần Văn Ba|19/08/1925");
+    assert_eq!(people(&layout(&text, &[])), "11122");
+}
+
+#[test]
+fn address_that_mostly_lacks_its_province_is_undecided() {
+    let header = "Họ tên|Ngày sinh|CCCD";
+    expect_question(&format!("{header}|Nơi thường trú\n{AN}|Thôn 3, Ea Tu, Buôn Ma Thuột"), "Nơi thường trú");
+    expect_question(&format!("{header}|Địa chỉ\n{AN}|{HOME}\n{MAI}|Tổ 5\n{MAI}|Tổ 6"), "Địa chỉ");
+    let ordinary = format!("{header}|Thường trú|Tạm trú|Nơi sinh\n{AN}|x||Trạm y tế\n{MAI}||x|Tại nhà");
+    assert_eq!(undecided(&layout(&ordinary, &[])), "");
+}
+
+#[test]
+fn statement_instead_of_a_parent_is_no_relation() {
+    let list = |cell: &str| format!("Họ tên|Ngày sinh|CCCD|Họ tên cha\n{AN}|{cell}").into_bytes();
+    for cell in ["Đã mất", "Chết", "MẤT", "Từ trần", "Không có", "Không", "KHONG CO", "Chưa xác định"]
+    {
+        check_guessed("list.csv", &list(cell), &[json!({ "/relations": null })]);
+    }
+    for name in ["Khổng Văn Có", "Khong Van Co", "Chu Anh", "Lê Hy Sinh"] {
+        check_guessed("list.csv", &list(name), &[json!({ "/relations/0/name": name })]);
+    }
+}
+
+#[test]
+fn split_address_keeps_every_part() {
+    for (titles, cells, detail) in [
+        ("Số nhà|Đường|Tổ dân phố|Phường/Xã|Tỉnh/TP", "12|Hàng Bài|Tổ 3", "12, Hàng Bài, Tổ 3"),
+        (
+            "Hộ khẩu thường trú|||\n|||SN/Xóm|Khu dân cư|Xã/Phường|Tỉnh/Tp",
+            "Số 12 Hàng Bài|Tổ 2",
+            "Số 12 Hàng Bài, Tổ 2",
+        ),
+    ] {
+        let text = format!("Họ tên|Ngày sinh|CCCD|{titles}\n{AN}|{cells}|Hoàn Kiếm|Hà Nội");
+        let home =
+            json!({ "/permanent_residence/detail": detail, "/permanent_residence/unit_code": "00070" });
+        check_guessed("list.csv", text.as_bytes(), &[home]);
+    }
+}
+
+#[test]
+fn note_with_the_time_of_a_death_is_undecided() {
+    for note in ["Mất 05/12/2026", "Mất T12/2026", "mất tháng 11", "Mất 12/2025"] {
+        expect_question(&format!("Họ tên|Ngày sinh|CCCD|Ghi chú\n{AN}|{note}"), "Ghi chú");
+    }
+}
+
+#[test]
+fn declarant_of_a_dated_death_needs_no_answer() {
+    let list = |name: &str, other: &str| {
+        format!("{name}|Ngày sinh|CCCD|Ngày chết|{other}\n{AN}|01/12/2025|Trần Văn Minh")
+    };
+    assert_eq!(undecided(&layout(&list("Họ tên người chết", "Người đi khai tử"), &[])), "");
+    assert_eq!(undecided(&layout(&list("Họ tên", "Người qua đời"), &[])), "Người qua đời");
+}

@@ -33,7 +33,7 @@ use serde_json::{Value, json};
 use unicode_normalization::UnicodeNormalization;
 
 use self::numbers::Codes;
-use super::recognition::deaths::DATE_OF_DEATH;
+use super::recognition::deaths::{self, DATE_OF_DEATH};
 use crate::m;
 
 /// Mapping fields that combine two parts of a name.
@@ -71,6 +71,8 @@ enum ColumnType {
 enum Item {
     Free,
     Name,
+    /// The name of a relative, in whose place forms also say why there is none.
+    Relative,
     Word,
     PersonalId,
     OldId,
@@ -108,7 +110,7 @@ impl Item {
             "residence_file_no" => Self::Household,
             "number" => Self::Compact,
             "family" | "middle" | "given" | "other_names" | "ethnicity_name" => Self::Name,
-            "name" if path.starts_with("relations") => Self::Name,
+            "name" if path.starts_with("relations") => Self::Relative,
             _ if kind == Kind::Word => Self::Word,
             _ => Self::Free,
         }
@@ -287,7 +289,8 @@ impl Reader {
         }
         let read = match item {
             Item::Free => Ok(text::free(text)),
-            Item::Name => Ok(text::name(text)),
+            Item::Relative if names_nobody(text) => return Ok(None),
+            Item::Name | Item::Relative => Ok(text::name(text)),
             Item::Word => Ok(text.into()),
             Item::PersonalId => numbers::PERSONAL_ID.read(text, self.lost_zeros),
             Item::OldId => numbers::OLD_ID.read(text, self.lost_zeros),
@@ -316,6 +319,15 @@ impl Reader {
         let read = read.map_err(|detail| reject(reason, "", detail))?;
         Ok(Some(read.into_owned()))
     }
+}
+
+/// Whether a text is a statement instead of a name: "Không có", "Đã mất", "Từ trần". Diacritics matter, because Khổng is a family name.
+fn names_nobody(text: &str) -> bool {
+    let lower = plain(text);
+    let words: Vec<&str> = lower.split_whitespace().collect();
+    let is_sentence = words.len() == 1 || (words.len() <= 3 && !text.chars().skip(1).any(char::is_uppercase));
+    matches!(words[..], ["không" | "chưa" | "đã", ..] | ["khong" | "x"] | ["khong" | "chua", "co" | "ro"])
+        || (is_sentence && deaths::is_in(text))
 }
 
 /// Normalizes text for comparison: one Unicode form, without case.

@@ -2,6 +2,7 @@
 
 copy-line = dòng
 copy-not-compared = không đối chiếu: { $columns }
+copy-undecided = CHƯA QUYẾT ĐỊNH: { $columns }
 copy-no-space = một trang tính không chứa được nhiều dòng hoặc cột như vậy: hãy dùng --output với tệp có đuôi `.csv`
 copy-workbook-damaged = bảng tính bị hỏng nên không thể thêm kết quả vào: hãy lưu lại bằng Excel, hoặc dùng --output với tệp có đuôi `.csv`
 copy-loses-formatting = Bản sao chỉ có giá trị của các trang tính đã đối chiếu. Định dạng, công thức và các trang tính khác không được giữ lại.
