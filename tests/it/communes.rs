@@ -147,6 +147,6 @@ async fn doubt_about_a_death_marks_every_verdict_and_receipt() {
     ] {
         who.does(&[&call[..], &["--receipt", &file]].concat());
         let checked = command::run(who.arguments(&["receipt", "verify", &file])).1;
-        assert!(checked.contains("UNDER REVIEW") || checked.contains("is reviewing"), "{checked}");
+        assert!(checked.contains("is reviewing"), "{checked}");
     }
 }

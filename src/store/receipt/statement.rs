@@ -29,7 +29,7 @@ pub const OTHER_DATE: &str = "other_date";
 /// The caveat that the request read an earlier state of the registry. The record may have changed before the receipt was issued.
 pub const PAST_STATE: &str = "past_state";
 
-/// The caveat of a read whose fields are under review. A disclosed value of the same name lists them.
+/// The caveat of a result with fields that are under review. The verdicts mark them, or for a read, a disclosed value of this name.
 pub const UNDER_REVIEW: &str = "under_review";
 
 /// The parts of a request and its response that a receipt attests.
@@ -63,7 +63,14 @@ impl Statement<'_> {
         });
         let other_date = dates.chain(self.on).any(|on| on != today).then(|| OTHER_DATE.to_owned());
         let is_past = self.meta.is_some_and(|meta| meta.consistency_served() == Consistency::AsOf);
-        self.caveats.iter().cloned().chain(other_date).chain(is_past.then(|| PAST_STATE.to_owned())).collect()
+        let disputed = self.verdicts.iter().any(|it| it.under_review).then(|| UNDER_REVIEW.to_owned());
+        self.caveats
+            .iter()
+            .cloned()
+            .chain(other_date)
+            .chain(is_past.then(|| PAST_STATE.to_owned()))
+            .chain(disputed)
+            .collect()
     }
 }
 
