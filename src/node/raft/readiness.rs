@@ -11,7 +11,7 @@
 //! moment, a load balancer would have no node left. A node that cannot reach a quorum for linearizable reads therefore stays
 //! ready for a grace period, which is three times `raft.election_timeout_max_ms` but at least ten seconds. After that it is
 //! unready until a ReadIndex round succeeds. Every other problem makes a node unready immediately. During the grace period, calls
-//! that need a quorum wait for one. After it, they are rejected at once, so that the client has time to try another node.
+//! that need a quorum wait for one. From its last second on, they are rejected at once, so that the client can try another node.
 
 use std::time::Duration;
 
@@ -27,6 +27,9 @@ use crate::raft::replica::Replica;
 
 /// The minimum grace period.
 const MIN_GRACE: Duration = Duration::from_secs(10);
+
+/// Calls stop waiting for a quorum this long before the grace period ends, so that their retries finish within it.
+const RETRY_TIME: Duration = Duration::from_secs(1);
 
 /// Once a disk operation has hung for this long, the node should be restarted or moved. CockroachDB exits after the same time.
 const FATAL_STALL: Duration = Duration::from_secs(20);
@@ -64,13 +67,14 @@ impl Node {
         }
     }
 
-    /// Until when a call that needs a quorum may wait for one. Once half of the grace period has passed, that is no later than its end.
+    /// Until when a call that needs a quorum may wait for one. Late in the grace period, that is no later than [`RETRY_TIME`]
+    /// before its end.
     ///
     /// # Errors
-    /// After the grace period, until a background round succeeds.
+    /// From then on, until a background round succeeds.
     pub(super) fn quorum_deadline(&self, replica: &Replica, deadline: Instant) -> Result<Instant, Error> {
         let grace = grace(&self.config.raft);
-        match grace.checked_sub(replica.barrier.unconfirmed_for()) {
+        match grace.checked_sub(replica.barrier.unconfirmed_for() + RETRY_TIME) {
             Some(left) if left > grace / 2 => Ok(deadline),
             Some(left) => Ok(deadline.min(Instant::now() + left)),
             None => replica.in_service().and(Err(read::unconfirmed())),
