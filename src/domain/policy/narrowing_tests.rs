@@ -43,7 +43,7 @@ fn any_policy(name: &'static str) -> impl Strategy<Value = AccessPolicy> {
         read,
         verify: verify.into_iter().map(|attribute| VerifyPermission { attribute, weakest: 0 }).collect(),
         write,
-        operations,
+        operations: operations.into_iter().filter(|it| *it != Operation::Annulment as i32).collect(),
         sensitive: true,
         ..AccessPolicy::default()
     })

@@ -425,7 +425,7 @@ impl<V: View> Desk<'_, '_, V> {
         let today = day_in_viet_nam(self.at.counters.time_ms);
         let veil = (!licence.sees_protected()).then(|| Veil::of(&person, &today));
         veil.iter().for_each(|veil| veil.hide_values(&mut person));
-        let reach = Reach::of(&person, veil.is_some_and(|veil| veil.is_drawn()), licence, &today);
+        let reach = Reach::of(&person, veil.is_some_and(Veil::is_drawn), licence, &today);
         (person, reach)
     }
 

@@ -179,14 +179,14 @@ async fn calls_that_are_shed_cost_no_quota() {
             "{:?}",
             shed.first()
         );
-        // The node has reserved at most this many calls so far. Exactly the unused ones remain.
-        let put = PutAgencyRequest { agency: Some(Agency { calls_per_day: 4_000, ..agency() }) };
-        PolicyClient::new(server.channel.clone()).put_agency(put).await.unwrap();
-        let mut served = CALLS - shed.len();
-        while call(false, SIZE).await.is_ok() {
-            served += 1;
+        // Exactly the rest of the quota remains.
+        let mut served = (CALLS - shed.len()) * SIZE;
+        for size in [62 * SIZE, SIZE] {
+            while call(false, size).await.is_ok() {
+                served += size;
+            }
         }
-        assert_eq!(served * SIZE, 4_000, "writes: {writes}");
+        assert_eq!(served, 100_000, "writes: {writes}");
         server.shutdown().await;
     }
 }
