@@ -181,10 +181,12 @@ async fn calls_that_are_shed_cost_no_quota() {
         );
         // Exactly the rest of the quota remains.
         let mut served = (CALLS - shed.len()) * SIZE;
-        for size in [62 * SIZE, SIZE] {
-            while call(false, size).await.is_ok() {
-                served += size;
-            }
+        while served < 99_000 {
+            call(false, 62 * SIZE).await.unwrap();
+            served += 62 * SIZE;
+        }
+        while call(false, SIZE).await.is_ok() {
+            served += SIZE;
         }
         assert_eq!(served, 100_000, "writes: {writes}");
         server.shutdown().await;
