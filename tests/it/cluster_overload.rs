@@ -153,7 +153,8 @@ async fn overload(operation: &'static str, batch: &'static str, sustained: &'sta
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_overload_writes() {
-    overload("batch-write", "--batch=16", "--clients=24").await;
+    // The leader always queues 256 writes, so this rate is sustained on a machine of any speed.
+    overload("batch-write", "--batch=16", "--clients=16").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
