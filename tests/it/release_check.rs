@@ -32,9 +32,13 @@ fn results_survive_an_interruption_and_count_only_for_their_commit() {
     for name in ["docs", "scripts", "target", "tests/python"] {
         fs::create_dir_all(root.join(name)).unwrap();
     }
-    for name in
-        ["docs/upgrading.md", "scripts/lib.sh", "scripts/release-check", "tests/python/requirements.txt"]
-    {
+    for name in [
+        "Cargo.toml",
+        "docs/upgrading.md",
+        "scripts/lib.sh",
+        "scripts/release-check",
+        "tests/python/requirements.txt",
+    ] {
         fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join(name), root.join(name)).unwrap();
     }
     fs::write(root.join(".gitignore"), "target\n").unwrap();
@@ -46,7 +50,9 @@ fn results_survive_an_interruption_and_count_only_for_their_commit() {
     let (code, _, calls) = release_check(root, &checks);
     assert_eq!((code, calls.lines().count()), (None, 2), "{calls}");
     let revision = calls.lines().next().unwrap().strip_prefix("upgrade ").unwrap();
-    assert!(revision.len() >= 7 && revision.chars().all(|digit| digit.is_ascii_hexdigit()), "{calls}");
+    let releases = fs::read_to_string(root.join("docs/upgrading.md")).unwrap();
+    let row = releases.lines().find(|row| row.contains(&format!("| `{revision}` |"))).unwrap();
+    assert!(!row.contains(env!("CARGO_PKG_VERSION")), "the upgrade starts from an earlier release: {row}");
     let (code, table, calls) = release_check(root, &["--status"]);
     assert_eq!((code, calls.as_str()), (Some(3), ""));
     for row in ["upgrade passed", "overload interrupted", "simulation not run -"] {
