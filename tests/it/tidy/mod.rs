@@ -8,7 +8,7 @@
 //! | proto.rs | Every declaration in a .proto file has a comment. |
 //! | samples.rs | The sample configurations in cluster/ match those that the code generates. |
 //! | monitoring.rs | The alerting rules and the dashboard use only metrics that exist. |
-//! | pages.rs | The manual's links and commands are valid, in the source tree and in the Debian package. README.md is short. |
+//! | pages.rs | The manual's links and commands are valid, in the source tree and in the Debian package. README.md and the manual are short. |
 //! | source.rs | Nothing. This helper reads the source tree for the other files, and blanks out comments and string literals. |
 //!
 //! Each rule is a function that returns a list of violations. Each rule also has a test with a bad example, which proves that the
@@ -133,4 +133,9 @@ fn first_page_is_short_and_its_translation_has_the_same_commands() {
     let readme = source::read("README.md");
     check(pages::long(&readme));
     check(pages::untranslated(&readme, &source::read("docs/README.vi.md")));
+}
+
+#[test]
+fn manual_is_short() {
+    check(pages::over_budget(&pages::all()));
 }

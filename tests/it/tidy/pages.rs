@@ -12,6 +12,13 @@ const DIRECTORIES: [&str; 8] =
 /// README.md should fit on one or two screens. Details belong in the manual.
 const FIRST_PAGE_BYTES: usize = 6 << 10;
 
+/// Maximum words of any page under docs/, as `wc -w` counts them.
+const PAGE_WORDS: usize = 1_800;
+
+/// Maximum words of the user manual: README.md and the pages directly in docs/. The subdirectories hold the reference, the release
+/// notes and the pages for contributors.
+const MANUAL_WORDS: usize = 42_000;
+
 /// Every Markdown page in the project.
 pub fn all() -> Vec<Source> {
     let mut pages = source::all_text();
@@ -142,6 +149,24 @@ pub fn long(readme: &str) -> Vec<String> {
         format!("README.md has {} bytes, more than {FIRST_PAGE_BYTES}: move a part to its page", readme.len())
     };
     (readme.len() > FIRST_PAGE_BYTES).then(complaint).into_iter().collect()
+}
+
+/// Reports pages that are too long, and a user manual that is.
+pub fn over_budget(pages: &[Source]) -> Vec<String> {
+    let (mut complaints, mut total) = (Vec::new(), 0);
+    for page in pages.iter().filter(|page| page.path == "README.md" || page.path.starts_with("docs/")) {
+        let words = page.text.split_whitespace().count();
+        if words > PAGE_WORDS {
+            complaints.push(format!("{} has {words} words, more than {PAGE_WORDS}", page.path));
+        }
+        if page.path.matches('/').count() <= 1 {
+            total += words;
+        }
+    }
+    if total > MANUAL_WORDS {
+        complaints.push(format!("the user manual has {total} words, more than {MANUAL_WORDS}"));
+    }
+    complaints
 }
 
 /// Reports commands that appear in only one of a page and its translation.
@@ -303,4 +328,15 @@ fn long_first_page_and_untranslated_command_are_found() {
     let page = |commands: &str| format!("text\n```sh\n{commands}\n```\n");
     assert!(untranslated(&page("a b  # why\nc"), &page("a b  # vì sao\nc")).is_empty());
     assert_eq!(untranslated(&page("a b\nc"), &page("a d\nc")).len(), 2);
+}
+
+#[test]
+fn long_page_and_long_manual_are_found() {
+    let page = |path: &str, words: usize| Source::new(path, &"word ".repeat(words));
+    assert!(over_budget(&[page("docs/a.md", PAGE_WORDS), page("src/README.md", PAGE_WORDS + 1)]).is_empty());
+    assert_eq!(over_budget(&[page("docs/dev/a.md", PAGE_WORDS + 1)]).len(), 1);
+    let many =
+        |path: &str| (0..=MANUAL_WORDS / PAGE_WORDS).map(|_| page(path, PAGE_WORDS)).collect::<Vec<_>>();
+    assert_eq!(over_budget(&many("docs/a.md")).len(), 1);
+    assert!(over_budget(&many("docs/reference/a.md")).is_empty());
 }
