@@ -141,7 +141,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} decided a write differently from the leader"
-          description: Compare `dancu cluster status` on all nodes. If one differs, remove it, empty its folder and add it again.
+          description: Compare `dancu cluster status` on all nodes. If one differs, remove it, empty its data directory and add it again.
 
       # The node has fallen back to the records on disk, but some of its earlier verdicts may have been wrong.
       - alert: DancuProjectionDiffers

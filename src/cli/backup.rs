@@ -103,7 +103,8 @@ impl Location {
             }
             (None, None) => None,
         };
-        let from = from.ok_or_else(|| Failure::Input("the configuration names no backup.to".to_owned()))?;
+        let from =
+            from.ok_or_else(|| Failure::Input("the configuration does not set backup.to".to_owned()))?;
         Place::open(&from).map_err(failure)
     }
 }
@@ -127,8 +128,8 @@ impl Opener {
     pub fn key(&self) -> Result<PrivateKey, Failure> {
         let text = std::fs::read_to_string(&self.key).map_err(|error| match error.kind() {
             ErrorKind::PermissionDenied => {
-                let error = "only its owner may. Run this command as root: \
-                             what it makes belongs to the user of the data folder";
+                let error = "only its owner has access. Run this command as root: the files that it creates belong to the owner \
+                             of the data directory";
                 Failure::Input(localize(m::FileUnreadable { path: self.key.display(), error }))
             }
             _ => file_failure("read", &self.key, &error),
@@ -190,8 +191,8 @@ fn key(file: &Path, output: &Output) -> Result<ExitCode, Failure> {
     let private = PrivateKey::generate().map_err(failure)?;
     let public = PrivateKey::parse(&private).map_err(failure)?.public().to_string();
     let text = format!(
-        "# The private half of a backup key. Anyone with this key and the backup can read the whole register; without it the backup is lost.\n\
-         # Keep it off the nodes, in two places, for example on paper.\n{private}\n"
+        "# The private key of a backup. Anyone with this key and the backup can read the whole registry; without it the backup is \
+         lost.\n# Keep it off the nodes, in two places, for example on paper.\n{private}\n"
     );
     let made = OpenOptions::new().write(true).create_new(true).mode(0o600).open(file);
     let written = made.and_then(|mut made| made.write_all(text.as_bytes()).and_then(|()| made.sync_all()));
@@ -201,8 +202,8 @@ fn key(file: &Path, output: &Output) -> Result<ExitCode, Failure> {
         || json!({ "private_key_file": file, "public_key": public }),
         || {
             format!(
-                "The private half is in {}. Move it off this machine.\nThe public half, for the nodes that write the backup:\n\n\
-                 [backup]\nkey = \"{public}\"",
+                "The private key is in {}. Move it off this machine.\nThe public key, for the nodes that write the backup:\n\
+                 \n[backup]\nkey = \"{public}\"",
                 file.display()
             )
         },
@@ -308,29 +309,29 @@ fn drill_json(drill: &DrillResult) -> Value {
 fn complaint_text(complaint: &Complaint) -> String {
     match complaint {
         Complaint::Nothing => {
-            "nothing can be restored: no base is complete yet. The log of the node that writes the backup says how far it is"
+            "nothing can be restored: no base backup is complete yet. The log of the node that writes the backup shows its progress"
                 .to_owned()
         }
         Complaint::Gap(gap) => {
             let (from, to) = (time::local(gap.from.at_ms), time::local(gap.to.at_ms));
-            format!("no instant between {from} and {to} can be restored: the log was purged before it was archived, or the store lost objects")
+            format!("no point in time between {from} and {to} can be restored: the log was purged before it was archived, or the store lost objects")
         }
         Complaint::EndMissing(point) => format!(
-            "nothing after {} can be restored, although later changes were archived: a new base is on its way, or a segment is missing. \
-             `dancu cluster status` says how far the base is",
+            "nothing after {} can be restored, although later changes were archived: a new base backup is in progress, or a \
+             segment is missing. `dancu cluster status` shows the progress of the base backup",
             time::local(point.at_ms)
         ),
         Complaint::BaseIncomplete(base) => format!(
-            "the base of {} has lost files in the store: it is not counted. Find out what deletes there",
+            "the base backup of {} has lost files in the store, so it is not counted. Find out what deletes them",
             time::local(base.at_ms)
         ),
-        Complaint::Old(0) => "no node has confirmed how far the backup is".to_owned(),
+        Complaint::Old(0) => "no node has confirmed that the backup is up to date".to_owned(),
         Complaint::Old(newest_ms) => format!(
             "nothing after {} was archived. `dancu cluster status` says why",
             time::local(*newest_ms)
         ),
         Complaint::Future(newest_ms) => format!(
-            "the newest instant, {}, is in the future: correct the clock of this machine, or of the node that writes the backup",
+            "the latest point in time, {}, is in the future: correct the clock of this machine, or of the node that writes the backup",
             time::local(*newest_ms)
         ),
     }
@@ -381,11 +382,13 @@ async fn drill(
 ) -> Result<ExitCode, Failure> {
     let digest = connect.client()?.digest(0).await?;
     if digest.chain_hash.is_empty() {
-        return Err(Failure::Input("the node asked is too old to compare with: upgrade it first".to_owned()));
+        return Err(Failure::Input(
+            "the node runs a release that is too old for the comparison: upgrade it first".to_owned(),
+        ));
     }
     let expected = Expected { index: digest.index, sha256: digest.sha256, chain_hash: digest.chain_hash };
-    let folder =
-        tempfile::tempdir_in(scratch).map_err(|error| file_failure("make a folder in", scratch, &error))?;
+    let folder = tempfile::tempdir_in(scratch)
+        .map_err(|error| file_failure("create a directory in", scratch, &error))?;
     let bar = restore_bar();
     let show = |progress| show_progress(&bar, progress);
     let drilled = dancu_store::backup::drill(source, folder.path(), &expected, show).await;

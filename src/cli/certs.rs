@@ -70,7 +70,7 @@ pub enum Command {
     /// List the certificates in a directory, with their expiry
     List {
         /// Directory of the CAs, or of one subject (a node, an agency, an officer or an operator)
-        #[arg(long, default_value = "dancu-certs")]
+        #[arg(long, value_name = "DIR", default_value = "dancu-certs")]
         folder: PathBuf,
     },
     /// Rotate the CAs in three steps, without downtime
@@ -175,11 +175,11 @@ pub enum Kind {
     Operator,
 }
 
-/// The location of the authorities.
+/// The location of the CAs.
 #[derive(Args)]
 pub struct AuthorityFolder {
     /// Directory of the CAs. The two private keys (authority.key) must stay here: anyone who has them can issue certificates
-    #[arg(long, global = true, default_value = "dancu-certs")]
+    #[arg(long, global = true, value_name = "DIR", default_value = "dancu-certs")]
     folder: PathBuf,
 }
 
@@ -212,7 +212,7 @@ pub fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
                 .collect::<Result<Vec<_>, _>>()?;
             let (values, mut lines): (Vec<_>, Vec<_>) = issued.into_iter().unzip();
             let shown = folder.display();
-            lines.insert(0, format!("{shown} holds the authorities"));
+            lines.insert(0, format!("{shown} holds the CAs"));
             if values.is_empty() {
                 lines.push(format!("next: dancu certs issue --folder {shown} node NAME --host HOST"));
             }
@@ -267,7 +267,7 @@ fn issue(folder: &Path, days: u32, to: Issue) -> Result<(Value, String), Failure
         Issue::Agency { csr: Some(request), .. } | Issue::Officer { csr: Some(request), .. } => {
             let folder = authority.sign_request(&holder, &request, days)?;
             let text = format!(
-                "{} is for {holder}: its --tls folder, once its private key is there as holder.key",
+                "{} is for {holder}: its --tls directory, once its private key is there as holder.key",
                 folder.display()
             );
             return Ok((json!({ "tls": folder }), text));
@@ -276,7 +276,7 @@ fn issue(folder: &Path, days: u32, to: Issue) -> Result<(Value, String), Failure
     };
     let for_clients = authority.issue(&holder, &hosts, days)?;
     let Principal::Node(_) = holder else {
-        let text = format!("{} is for {holder}: its --tls folder", for_clients.display());
+        let text = format!("{} is for {holder}: its --tls directory", for_clients.display());
         return Ok((json!({ "tls": for_clients }), text));
     };
     let for_peers = Authority::open(folder, TrustDomain::Peers)?.issue(&holder, &[], days)?;
@@ -300,18 +300,18 @@ fn renew(folder: &Path, within: u32, days: u32, output: &Output) -> Result<ExitC
     let text = || {
         let mut text = match &renewed[..] {
             [] if bound.is_empty() && skipped.is_empty() => {
-                format!("no certificate ends within {within} days")
+                format!("no certificate expires within {within} days")
             }
             [] => "nothing to renew".to_owned(),
-            renewed => format!("renewed, to be copied to their holders:\n  {}", renewed.join("\n  ")),
+            renewed => format!("renewed; copy each to its node or client:\n  {}", renewed.join("\n  ")),
         };
         if !bound.is_empty() {
-            text += "\nend with their authority: see dancu certs replace-authority\n  ";
+            text += "\nexpire with their CA: see dancu certs replace-authority\n  ";
             text += &bound.join("\n  ");
         }
         text += &skipped_text(&skipped);
         let ends =
-            authorities.iter().map(|(circle, ends)| format!("\nthe authority of {circle} ends on {ends}"));
+            authorities.iter().map(|(circle, ends)| format!("\nthe CA for {circle} expires on {ends}"));
         text + &ends.collect::<String>()
     };
     let ends: Value = authorities.iter().map(|(circle, ends)| ((*circle).to_owned(), json!(ends))).collect();
@@ -377,8 +377,8 @@ fn revoke(
         let kind = value_name(&kind);
         let shown = lists.iter().map(|list| list.display().to_string()).collect::<Vec<_>>().join(" and ");
         format!(
-            "the certificate of {kind} {name} is taken back. Copy {shown} into the folders of each node: they read it within seconds, and \
-             end its connections{officers}"
+            "the certificate of {kind} {name} is revoked. Copy {shown} into the certificate directories of each node: the nodes \
+             read it within seconds, and close its connections{officers}"
         )
     };
     output.result(|| -> Value { json!({ "revoked": name, "lists": lists }) }, text)
@@ -445,7 +445,7 @@ fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
         |one: &Listed| one.holder.as_ref().map_or_else(|| "authority".to_owned(), ToString::to_string);
     let state = |one: &Listed| match one.ends {
         _ if one.revoked => "revoked".to_owned(),
-        ends if ends <= now => "ended".to_owned(),
+        ends if ends <= now => "expired".to_owned(),
         ends => left(ends - now),
     };
     let json = || {
@@ -461,7 +461,9 @@ fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
         json!({ "certificates": listed.iter().map(one).collect::<Vec<_>>() })
     };
     let row = |one: &Listed| vec![named(one), date(one.ends), state(one), one.folder.display().to_string()];
-    output.result(json, || table(&["certificate of", "ends", "", "folder"], listed.iter().map(row).collect()))
+    output.result(json, || {
+        table(&["certificate of", "expires", "", "directory"], listed.iter().map(row).collect())
+    })
 }
 
 /// The steps, in order.
@@ -483,17 +485,17 @@ pub fn replace(folder: &Path, step: Step, days: (u32, u32), output: &Output) -> 
     let (todo, told, next) = match step {
         Step::Announce => (
             authority::Step::Announce,
-            "the new authorities are made. Copy the authority.pem of each holder's folder to the holder",
+            "the new CAs are created. Copy the authority.pem in each certificate directory to its node or client",
             "switch",
         ),
         Step::Switch => (
             authority::Step::Switch,
-            "all holders that are not revoked have new certificates. Copy each folder to its holder",
+            "all nodes and clients that are not revoked have new certificates. Copy each directory to its node or client",
             "finish",
         ),
         Step::Finish => (
             authority::Step::Finish,
-            "the old authorities are dropped. Copy authority.pem and revoked.pem of each holder's folder to the holder",
+            "the old CAs are removed. Copy authority.pem and revoked.pem in each certificate directory to its node or client",
             "",
         ),
     };
@@ -504,7 +506,7 @@ pub fn replace(folder: &Path, step: Step, days: (u32, u32), output: &Output) -> 
         done.push(holders.map(|holders| holders.into_iter().map(named).collect::<Vec<_>>()));
     }
     if done.iter().all(Option::is_none) {
-        let why = "no authority is being replaced: the first step is announce";
+        let why = "no CA is being replaced: the first step is announce";
         return Err(Failure::Input(why.to_owned()));
     }
     let renewed: Vec<String> = done.into_iter().flatten().flatten().collect();

@@ -176,7 +176,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Promote { connect, node } => {
             let node_id = resolve_node_id(&connect, &node).await?;
             connect.client()?.promote(node_id).await?;
-            output.result(|| json!({ "promoted": node_id }), || format!("node {node_id} votes now"))
+            output.result(|| json!({ "promoted": node_id }), || format!("node {node_id} is now a voter"))
         }
         Command::Remove { connect, node, force } => remove::run(&connect, &node, force, output).await,
         Command::Move { connect, node, peer } => {
@@ -185,7 +185,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             let member = explain_wrong_address(&connect, &[peer], moved).await?;
             output.result(
                 || whole(&member),
-                || format!("{} is at {} for the other nodes now", member.name, member.peer_address),
+                || format!("the peer address of {} is now {}", member.name, member.peer_address),
             )
         }
         Command::Transfer { connect, node } => {
@@ -194,7 +194,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
                 None => 0,
             };
             let leader = connect.client()?.transfer_leadership(to).await?;
-            output.result(|| json!({ "leader_id": leader }), || format!("node {leader} leads now"))
+            output.result(|| json!({ "leader_id": leader }), || format!("node {leader} is now the leader"))
         }
         Command::Status { connect, local, check, require_backup } => {
             status(&connect, local, check, require_backup, output).await
@@ -210,7 +210,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             let new = at(&connect, node).await?.rotate_receipt_key().await?;
             output.result(
                 || json!({ "node_id": new.node_id, "kid": new.kid, "since_ms": new.since_ms }),
-                || format!("node {} signs receipts with the key {} now", new.node_id, new.kid),
+                || format!("node {} now signs receipts with the key {}", new.node_id, new.kid),
             )
         }
         Command::Digest { connect, node, at_least } => {

@@ -26,25 +26,13 @@ use dancu_ui::options::CONNECTION;
 use crate::m;
 
 /// The groups of commands, with their titles.
-fn groups() -> [(&'static str, &'static [&'static str]); 6] {
+fn groups() -> [(&'static str, &'static [&'static str]); 7] {
     [
         (
             "Clusters",
-            &[
-                "node",
-                "cluster",
-                "console",
-                "support-bundle",
-                "recover",
-                "backup",
-                "restore",
-                "certs",
-                "dev",
-                "demo",
-                "bench",
-            ],
+            &["node", "cluster", "console", "support-bundle", "recover", "backup", "restore", "certs"],
         ),
-        ("Whole populations", &["generate", "import", "load"]),
+        ("Whole populations", &["import", "load"]),
         (
             tr(m::HELP_GROUP_REGISTER),
             &[
@@ -64,6 +52,7 @@ fn groups() -> [(&'static str, &'static [&'static str]); 6] {
         ),
         ("Access control and audit", &["policy", "consent", "feed", "audit"]),
         ("Verification (exit code 0: confirmed, 1: not)", &["verify", "check", "link", "receipt"]),
+        ("Lab (for development and tests, not for production)", &["dev", "demo", "generate", "bench"]),
         (tr(m::HELP_GROUP_USAGE), &[connection::TOPIC, "completion", "version"]),
     ]
 }

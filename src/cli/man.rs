@@ -18,6 +18,7 @@ use crate::m;
 #[derive(clap::Args)]
 pub struct Args {
     /// Directory for the files; created if it is missing
+    #[arg(value_name = "DIR")]
     folder: PathBuf,
 }
 

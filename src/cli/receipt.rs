@@ -115,7 +115,7 @@ async fn load_keys(place: &str) -> Result<KeySet, Failure> {
     }
     if place.starts_with("https://") {
         return Err(Failure::Input(
-            "--keys: save them with `dancu receipt keys`, which uses your certificate, and name the file"
+            "--keys: save them with `dancu receipt keys`, which uses your certificate, and pass the file"
                 .to_owned(),
         ));
     }

@@ -114,13 +114,13 @@ async fn apply(folder: &Folder, yes: bool, output: &Output) -> Result<ExitCode, 
     let name = found.identity.name.clone();
     let member = match &folder.config {
         Some(_) if config.role != Role::Central => {
-            let text = "its configuration says that it is provincial, and a cluster begins with a central node: write role = \
+            let text = "its configuration says that it is provincial, but a cluster starts with a central node: set role = \
                         \"central\" there, and run this again";
             return Err(Failure::Input(format!("{name}: {text}")));
         }
         Some(_) => recovery::described(&config, found.identity.node_id),
         None => found.member().ok_or_else(|| {
-            Failure::Input(format!("{name} is not a member of its cluster: name its --config"))
+            Failure::Input(format!("{name} is not a member of its cluster: specify its --config"))
         })?,
     };
     if !yes {
@@ -129,7 +129,7 @@ async fn apply(folder: &Folder, yes: bool, output: &Output) -> Result<ExitCode, 
             "The nodes of the old cluster are refused from then on, and writes that only they or the backup had are gone. \
              `dancu recover plan --backup LOCATION` shows whether the backup is newer."
         );
-        confirm_by_typing(&name, "this ends the old cluster for good")?;
+        confirm_by_typing(&name, "this permanently ends the old cluster")?;
     }
     let recovered = recovery::apply(&config, member.clone(), Vec::new()).await.map_err(Failure::fault)?;
     let Identity { cluster_id, node_id, .. } = &recovered.identity;
@@ -177,17 +177,16 @@ fn confirm_by_typing(name: &str, what: &str) -> Result<(), Failure> {
     match asked(&format!("Type {name} to continue: ")) {
         Some(answer) if answer == name => Ok(()),
         Some(_) => Err(Failure::Input("nothing was changed".to_owned())),
-        None => Err(Failure::Input(format!("{what}: add --yes when that is meant. Nothing was changed"))),
+        None => Err(Failure::Input(format!("{what}: add --yes to confirm. Nothing was changed"))),
     }
 }
 
 /// Returns instructions for adding nodes to a new cluster with a single voter.
 pub(super) fn next_steps(member: &Member) -> String {
     format!(
-        "Its configuration must say role = \"central\". Then:\n  \
-         dancu node --config FILE                             # start it\n  \
-         dancu cluster add -e {} HOST:PORT    # each other node, with an emptied data folder\n  \
-         dancu cluster promote -e {} NAME     # two more central ones, so that one may fail",
+        "Its configuration must say role = \"central\". Then:\n  dancu node --config FILE                             # start \
+         it\n  dancu cluster add -e {} HOST:PORT    # each other node, with an emptied data directory\n  dancu cluster promote -e \
+         {} NAME     # two more central ones, so that one may fail",
         member.client_address, member.client_address
     )
 }
@@ -258,7 +257,7 @@ async fn confirm(connect: &Connect, yes: bool, output: &Output) -> Result<ExitCo
 /// The result of the confirmation. It includes the lost changes, unless the prompt has already shown them.
 fn confirmed_text(recovery: &ReadRecoveryResponse, was_shown: bool, changed: bool) -> String {
     let served =
-        if changed { "agencies are served again" } else { "agencies are served: this was confirmed before" };
+        if changed { "agencies are served again" } else { "agencies are served: this was already confirmed" };
     if was_shown { served.to_owned() } else { format!("{}\n\n{served}", lost_text(recovery)) }
 }
 
@@ -266,7 +265,7 @@ fn lost_text(recovery: &ReadRecoveryResponse) -> String {
     let mut text = String::new();
     if let Some(EndedCluster { cluster_id, revision, at_ms }) = recovery.ended.last() {
         text = format!(
-            "The register continues from revision {} of cluster {cluster_id}, since {} (UTC+7).\n",
+            "The registry continues from revision {} of cluster {cluster_id}, since {} (UTC+7).\n",
             grouped(*revision),
             time::local(*at_ms)
         );
@@ -274,9 +273,10 @@ fn lost_text(recovery: &ReadRecoveryResponse) -> String {
     text.push_str(LOST_TOKENS);
     if recovery.lost_changes.is_empty() {
         text.push_str(
-            "The changes lost with the other nodes are unknown. Check first whether the time since that revision had protections of people,\n\
-             suspensions of agencies, removed policies, withdrawn consents, revoked papers, deaths, missing people, deactivated records,\n\
-             locked eID accounts or canceled personal ids, and make them again: without them, the earlier state holds.",
+            "The changes lost with the other nodes are unknown. Check first whether the time since that revision had protections \
+             of people,\nsuspensions of agencies, removed policies, withdrawn consents, revoked documents, deaths, missing \
+             people, deactivated records,\nlocked eID accounts or canceled personal IDs, and apply them again: otherwise, the \
+             earlier state remains.",
         );
         return text;
     }

@@ -73,8 +73,8 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         },
         || {
             format!(
-                "{} is the only node of the new cluster {}, at revision {} with {} people.\n{}{}{}{}Start it, let agencies in with `dancu \
-                 recover confirm`, and add others with `dancu cluster add`, with empty data folders.",
+                "{} is the only node of the new cluster {}, at revision {} with {} people.\n{}{}{}{}Start it, let agencies in \
+                 with `dancu recover confirm`, and add others with `dancu cluster add`, with empty data directories.",
                 identity.name,
                 identity.cluster_id,
                 grouped(revision),
@@ -169,8 +169,8 @@ fn withdrawn_text(withdrawn: &Withdrawn) -> String {
     let unknown = match withdrawn.unknown.as_str() {
         "" => String::new(),
         unknown => format!(
-            "THERE MAY BE LATER WITHDRAWALS THAT ARE UNKNOWN ({unknown}): check protections, suspended agencies, withdrawn consents, \
-             revoked papers, deaths, locked eID accounts and the agencies' tokens by hand.\n"
+            "THERE MAY BE LATER WITHDRAWALS THAT ARE UNKNOWN ({unknown}): check protections, suspended agencies, withdrawn \
+             consents, revoked documents, deaths, locked eID accounts and the agencies' tokens by hand.\n"
         ),
     };
     let listed = |what: &str, names: &[String]| match names.split_at(names.len().min(Withdrawn::MOST_LISTED))
@@ -212,9 +212,9 @@ fn withdrawn_text(withdrawn: &Withdrawn) -> String {
         listed("Suspended again", &withdrawn.suspended_agencies),
         listed("Consents withdrawn again", &withdrawn.withdrawn_consents),
         listed("Withdrawn again", &withdrawn.withdrawn_policies),
-        listed("CHANGED SINCE, and as they were then now", &withdrawn.changed_policies),
+        listed("CHANGED SINCE, and reverted now", &withdrawn.changed_policies),
         lifted.collect(),
-        listed("TAKEN OUT OF FORCE SINCE, and in force now", &papers),
+        listed("REVOKED OR ENDED SINCE, and in force now", &papers),
         listed("TOKENS INVALIDATED SINCE, and invalid now, of", &withdrawn.invalidated_tokens),
         lost,
     ]

@@ -143,7 +143,7 @@ fn raise_descriptor_limit(connections: usize) {
     let wanted = connections as u64 + OTHER_DESCRIPTORS;
     if let Some(current) = getrlimit(Resource::Nofile).current.filter(|current| *current < wanted) {
         tracing::warn!(
-            "this process may have {current} file descriptors and limits.max_connections asks for {wanted}: raise the limit \
+            "this process may have {current} file descriptors, but limits.max_connections requires {wanted}: raise the limit \
              (ulimit -n, LimitNOFILE=), or lower limits.max_connections"
         );
     }
@@ -159,7 +159,7 @@ fn forbid_core_dumps() {
 async fn listen(key: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
     TcpListener::bind(address).await.map_err(|error| {
         Failure::Fault(format!(
-            "cannot listen on {address} ({key}): {error}. Nothing was touched; stop what uses the port, or change {key}"
+            "cannot listen on {address} ({key}): {error}. Nothing was changed; stop what uses the port, or change {key}"
         ))
     })
 }

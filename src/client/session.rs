@@ -158,7 +158,7 @@ impl<Request: Clone, Answer> Session<Request, Answer> {
                 (self.spec.failure)(&answer).map_or(Ok(answer), Err)
             }
             Ok(Ok(Some(_))) => {
-                Err(Status::internal(format!("the node answered another {request} than the one due")))
+                Err(Status::internal(format!("the node responded to a different {request} than expected")))
             }
             Ok(Ok(None)) => Err(Status::unavailable(format!("the node ended the {session} early"))),
             Ok(Err(status)) => Err(status),

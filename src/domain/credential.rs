@@ -18,8 +18,8 @@
 //! A card that carries the personal id is in force only while its number is the holder's active id. Otherwise it counts as REVOKED,
 //! on any date, because a record does not store when an id was canceled. The same applies to a citizen's card whose holder is no
 //! longer a citizen, and to an identity certificate whose holder has become one. A citizen's card also counts as REVOKED from the
-//! day on which its holder received a newer one. If that one has been reissued, the record may no longer have this day, and the
-//! older card is UNDETERMINED before the earliest day that it has.
+//! day on which its holder received a newer one. If the newer card has been reissued, its first issue date may no longer be
+//! stored. The older card is then UNDETERMINED before the earliest issue date that the record has.
 //!
 //! A CMND is EXPIRED after 2024, whatever is printed on it.
 //!

@@ -16,7 +16,7 @@ use dancu_proto::registry::{Person, PersonField, RelatedPerson, ResidenceKind, W
 use dancu_proto::store::PersonRow;
 
 use crate::fields::{Fields, RESIDENCE_SINCE};
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 use crate::matching::{VIETNAMESE, ethnicity_of_1979, is_without_country};
 
 /// The values that the translation of one record replaces.
@@ -33,7 +33,7 @@ impl Translation {
         let ethnicity = predates(1).then(|| ethnicity_of_1979(&person.ethnicity)).flatten();
         let ethnicity = ethnicity.filter(|code| *code != person.ethnicity);
         let is_vietnamese =
-            predates(STANDING) && fields.has(PersonField::Nationalities) && person.nationalities.is_empty();
+            predates(VERSION_4) && fields.has(PersonField::Nationalities) && person.nationalities.is_empty();
         (ethnicity.is_some() || is_vietnamese).then_some(Self { ethnicity, is_vietnamese })
     }
 

@@ -91,9 +91,12 @@ pub const MARRIAGE_DAYS: u32 = 3;
 /// From this cluster version on, every node reports its state to the other nodes.
 pub const STATE_MARKS: u32 = 3;
 
-/// From this cluster version on, a policy can require a living person, and receipts attest the standing. The other changes of this
-/// version, to documents, nationalities, moves and births, are listed in the table above.
-pub const STANDING: u32 = 4;
+/// The cluster version of release 0.4.0. It enables many unrelated features, which the table above lists.
+pub const VERSION_4: u32 = 4;
+
+/// The former name of [`VERSION_4`].
+#[deprecated = "use `VERSION_4`"]
+pub const STANDING: u32 = VERSION_4;
 
 /// From this cluster version on, a row stores the facts from which its record is computed.
 pub const FACTS: u32 = 5;
@@ -103,8 +106,8 @@ const NEW_OPERATIONS: [(Operation, u32); 10] = [
     (Operation::Statistics, CHANGES),
     (Operation::DiscloseAccesses, CHANGES),
     (Operation::Token, MARRIAGE_DAYS),
-    (Operation::Protect, STANDING),
-    (Operation::SeeProtected, STANDING),
+    (Operation::Protect, VERSION_4),
+    (Operation::SeeProtected, VERSION_4),
     (Operation::Report, FACTS),
     (Operation::Review, FACTS),
     (Operation::Approve, FACTS),
@@ -112,8 +115,8 @@ const NEW_OPERATIONS: [(Operation, u32); 10] = [
     (Operation::Annulment, FACTS),
 ];
 
-/// Maximum confirmed plausibility warnings that builds before [`STANDING`] accept in a request context.
-const CONFIRMED_BEFORE_STANDING: usize = 16;
+/// Maximum confirmed plausibility warnings that builds before [`VERSION_4`] accept in a request context.
+const CONFIRMED_BEFORE_VERSION_4: usize = 16;
 
 /// The same for builds before [`FACTS`].
 const CONFIRMED_BEFORE_FACTS: usize = 32;
@@ -127,12 +130,12 @@ pub fn is_known(level: u32) -> bool {
 pub fn added(level: u32) -> &'static str {
     match level {
         0 => "the first release",
-        1 => "annulments, confirmation of doubtful writes, the ethnicity codes of 2008",
+        1 => "annulments, plausibility warnings, the ethnicity codes of 2008",
         CHANGES => "the leader decides alone, so that rules may change between versions; change feeds",
         MARRIAGE_DAYS => {
             "days of marriages in the records of spouses, unusual writes named in the reply, tokens for people"
         }
-        STANDING => {
+        VERSION_4 => {
             "policies that require a living person, replacement of documents, statelessness, dates of moves"
         }
         FACTS => {
@@ -150,9 +153,9 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::Write(_) | Op::WriteSet(_)) => {
             command.writes().iter().map(of_write).max().unwrap_or_default()
         }
-        Some(Op::CheckWrite(_) | Op::CountReads(_)) => STANDING,
+        Some(Op::CheckWrite(_) | Op::CountReads(_)) => VERSION_4,
         Some(Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_) | Op::IndexResidents(_)) => FACTS,
-        Some(Op::LiftGuesses(asked)) if asked.period.is_some() => STANDING,
+        Some(Op::LiftGuesses(asked)) if asked.period.is_some() => VERSION_4,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),
         Some(Op::GrantConsent(grant)) => of_key(grant.key.as_ref()),
         Some(Op::ApplyPolicies(asked)) => {
@@ -162,8 +165,8 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Agency(agency)) })) => of_agency(agency),
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Policy(policy)) })) => of_policy(policy),
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Feed(_) | Item::DeletedFeed(_)) })) => CHANGES,
-        Some(Op::CompactHistory(compact)) => needed_if(compact.write_log_start.is_some(), STANDING),
-        Some(Op::AuditCheckpoint(checkpoint)) => needed_if(checkpoint.signer_node_id != 0, STANDING),
+        Some(Op::CompactHistory(compact)) => needed_if(compact.write_log_start.is_some(), VERSION_4),
+        Some(Op::AuditCheckpoint(checkpoint)) => needed_if(checkpoint.signer_node_id != 0, VERSION_4),
         Some(
             Op::AllocateNode(_)
             | Op::RetireNode(_)
@@ -178,18 +181,18 @@ pub fn needed(command: &Command) -> u32 {
             | Op::ConfirmRecovery(_),
         )
         | None => 0,
-        Some(Op::BeginCluster(begin)) => needed_if(begin.resume_at != 0, STANDING).max(CHANGES),
+        Some(Op::BeginCluster(begin)) => needed_if(begin.resume_at != 0, VERSION_4).max(CHANGES),
     };
     let has_proven_officer = command.context.as_ref().is_some_and(|context| context.officer_proven);
     of_op
         .max(needed_if(confirmed > CONFIRMED_BEFORE_FACTS, FACTS))
-        .max(needed_if(confirmed > CONFIRMED_BEFORE_STANDING || has_proven_officer, STANDING))
+        .max(needed_if(confirmed > CONFIRMED_BEFORE_VERSION_4 || has_proven_officer, VERSION_4))
 }
 
 /// The cluster version that introduced a type of credential.
 pub(crate) fn of_credential_type(kind: i32) -> u32 {
     use CredentialType::{IdentityCertificate, MedicalTest};
-    needed_if(matches!(CredentialType::try_from(kind), Ok(MedicalTest | IdentityCertificate)), STANDING)
+    needed_if(matches!(CredentialType::try_from(kind), Ok(MedicalTest | IdentityCertificate)), VERSION_4)
 }
 
 fn needed_if(is_used: bool, level: u32) -> u32 {
@@ -209,13 +212,13 @@ fn of_key(key: Option<&PersonKey>) -> u32 {
 fn of_write(write: &Write) -> u32 {
     let of_credential = |credential: &Credential| {
         let is_replacement = credential.reissued || credential.replaced_issued_on.is_some();
-        of_credential_type(credential.r#type).max(needed_if(is_replacement, STANDING))
+        of_credential_type(credential.r#type).max(needed_if(is_replacement, VERSION_4))
     };
     let keys = named(write).into_iter().map(|(_, key)| of_key(Some(&key)));
     let is_new_event = matches!(&write.write, Some(Kind::Event(event)) if needs_facts(event));
     let rest = [
         needed_if(is_annulment(write), 1),
-        needed_if(needs_version_4(write), STANDING),
+        needed_if(needs_version_4(write), VERSION_4),
         needed_if(is_new_event, FACTS),
     ];
     keys.chain(credentials_in(write).iter().map(of_credential)).chain(rest).max().unwrap_or_default()
@@ -249,7 +252,7 @@ fn credentials_in(write: &Write) -> &[Credential] {
 
 fn of_agency(agency: &Agency) -> u32 {
     let is_new = !agency.communes.is_empty() || agency.open_requests > 0;
-    needed_if(!agency.gateways.is_empty(), STANDING).max(needed_if(is_new, FACTS))
+    needed_if(!agency.gateways.is_empty(), VERSION_4).max(needed_if(is_new, FACTS))
 }
 
 /// An older build would reject the policy or drop a restriction, and in cluster versions 0 and 1 every node decides.
@@ -262,7 +265,7 @@ fn of_policy(policy: &AccessPolicy) -> u32 {
         policy.require_living || policy.require_case || super::policy::officers::requires_officer(policy);
     let rest = [
         needed_if(policy.withheld_days > 0, CHANGES),
-        needed_if(is_strict, STANDING),
+        needed_if(is_strict, VERSION_4),
         needed_if(!policy.require_approval.is_empty() || !policy.roles.is_empty(), FACTS),
     ];
     policy.operations().map(of_operation).chain(papers).chain(rest).max().unwrap_or_default()

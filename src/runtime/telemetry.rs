@@ -135,8 +135,8 @@ fn describe(info: &PanicHookInfo<'_>) -> String {
     let thread = thread::current();
     let place = info.location().map_or("an unknown place".to_string(), ToString::to_string);
     format!(
-        "dancu stopped: a defect at {place}, on thread '{}'. Acknowledged writes are on disk; start the node again and \
-         report this line.",
+        "dancu stopped: a bug at {place}, on thread '{}'. Acknowledged writes are on disk; start the node again and report this \
+         line.",
         thread.name().unwrap_or("unnamed")
     )
 }

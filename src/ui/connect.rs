@@ -103,7 +103,7 @@ pub struct TlsArgs {
     #[arg(
         long,
         env = "DANCU_TLS",
-        value_name = "FOLDER",
+        value_name = "DIR",
         help_heading = tr(CONNECTION),
         help = tr(m::HELP_TLS)
     )]
@@ -111,7 +111,7 @@ pub struct TlsArgs {
     #[arg(
         long,
         env = "DANCU_OPERATOR_TLS",
-        value_name = "FOLDER",
+        value_name = "DIR",
         help_heading = tr(CONNECTION),
         help = tr(m::HELP_OPERATOR_TLS)
     )]
@@ -119,7 +119,7 @@ pub struct TlsArgs {
     #[arg(
         long,
         env = "DANCU_AUDITOR_TLS",
-        value_name = "FOLDER",
+        value_name = "DIR",
         help_heading = tr(CONNECTION),
         help = tr(m::HELP_AUDITOR_TLS)
     )]

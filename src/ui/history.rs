@@ -224,7 +224,7 @@ fn change(
     for person in [&mut earlier, &mut later] {
         person.protections.retain(|it| !restored.contains(&it.kind));
     }
-    told(&earlier, &later, names, ends)
+    describe_changes(&earlier, &later, names, ends)
 }
 
 /// Describes the event that a version annuls, and the grounds for the annulment.
@@ -247,7 +247,12 @@ fn annulment(annuls: &Annulment) -> String {
 
 /// Describes the change between two states of a person, or returns an empty string if nothing differs. `names` maps relatives'
 /// uids to names.
-fn told(before: &Person, after: &Person, names: &HashMap<u64, String>, ends: &MarriageEnds) -> String {
+fn describe_changes(
+    before: &Person,
+    after: &Person,
+    names: &HashMap<u64, String>,
+    ends: &MarriageEnds,
+) -> String {
     let events: Vec<&str> = events(before, after, ends).into_iter().map(tr).collect();
     let (earlier, later) = (fields(before), fields(after));
     let changed: BTreeSet<&String> = earlier.keys().chain(later.keys()).collect();
@@ -438,7 +443,7 @@ mod tests {
             json!({ "type": "passport", "number": "C1", "status": "valid", "expires_on": "2020-01-09" });
         let holder = json::read_value(&json!({ "credentials": [card] })).unwrap();
         let expected = "papers: new credentials: passport, C1, expired, expires on 2020-01-09";
-        assert_eq!(told(&Person::default(), &holder), expected);
+        assert_eq!(describe_changes(&Person::default(), &holder), expected);
     }
 
     #[test]
@@ -492,9 +497,9 @@ mod tests {
         Some(Address { unit_code: code.into(), unit_edition: edition.into(), detail, ..Address::default() })
     }
 
-    fn told(before: &Person, after: &Person) -> String {
+    fn describe_changes(before: &Person, after: &Person) -> String {
         let names = HashMap::from([(8, "Lê An".to_owned())]);
-        super::told(before, after, &names, &MarriageEnds::default())
+        super::describe_changes(before, after, &names, &MarriageEnds::default())
     }
 
     #[test]
@@ -508,11 +513,11 @@ mod tests {
             ..before.clone()
         };
         assert_eq!(
-            told(&before, &moved),
+            describe_changes(&before, &moved),
             "move: permanent residence: Số 1, Bắc Giang (as before July 2025) → Số 1, Phường Hoàn Kiếm, Hà Nội. \
              source: CT08 12/2026, Bộ Công an"
         );
-        assert_eq!(told(&moved, &moved), "");
+        assert_eq!(describe_changes(&moved, &moved), "");
     }
 
     #[test]
@@ -529,11 +534,17 @@ mod tests {
             marital_status: MaritalStatus::Married.into(),
             ..Person::default()
         };
-        assert_eq!(told(&before, &married), "marriage: marital status: none → married; new spouse: Lê An");
+        assert_eq!(
+            describe_changes(&before, &married),
+            "marriage: marital status: none → married; new spouse: Lê An"
+        );
         let kind = PhysicalStatusKind::Deceased.into();
         let widowed = Person { relations: before.relations.clone(), ..married.clone() };
         let dead = Person { physical_status: Some(PhysicalStatus { kind, since: None }), ..widowed };
-        assert_eq!(told(&married, &dead), "death, end of a marriage: deceased; no longer spouse: Lê An");
+        assert_eq!(
+            describe_changes(&married, &dead),
+            "death, end of a marriage: deceased; no longer spouse: Lê An"
+        );
     }
 
     #[test]
@@ -554,7 +565,7 @@ mod tests {
             (parent, "sinh con hoặc nhận con nuôi: thêm con: Lê An"),
             (phone, "thêm số điện thoại: 0901234567"),
         ] {
-            assert_eq!(within(Language::Vi, || told(&before, &after)), text);
+            assert_eq!(within(Language::Vi, || describe_changes(&before, &after)), text);
         }
     }
 }

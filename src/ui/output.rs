@@ -290,7 +290,7 @@ mod tests {
 
     #[test]
     fn lines_wrap_between_words() {
-        let line = "central-3 does not answer: start it again";
+        let line = "central-3 does not respond: start it again";
         assert_eq!(wrap_at(line, 80), line);
         assert_eq!(wrap_at(line, 20), "central-3 does not\nanswer: start it\nagain");
         assert_eq!(wrap_at("a-word-that-is-longer than", 5), "a-word-that-is-longer\nthan");

@@ -226,7 +226,7 @@ fn check_writes_table_output_for_table_input() {
     assert_eq!((unread.as_array().unwrap().len(), &unread[0]["column"]), (1, &json!("Nơi thường trú")));
     assert!(here.shows(1, &["check", streets]).contains(unread[0]["why"].as_str().unwrap()));
 
-    here.fails(2, &["check", list, "--output", list], "names the list itself");
+    here.fails(2, &["check", list, "--output", list], "is the list itself");
     here.fails(2, &["check", list, "--output", "copy.pdf"], ".xlsx, .csv or .ndjson");
     here.fails(2, &["check", "/dev/null"], "save it as a file");
     dev.interrupt();
@@ -333,7 +333,7 @@ fn check_identifies_people_by_token() {
     assert_eq!(check("SHOP1", 1, &book, &again)["outcomes"], expected);
     let copy = std::fs::read_to_string(&again).unwrap();
     for (line, (token, _, result)) in copy.lines().skip(1).zip(&rows) {
-        let says_why = line.contains("no token of this agency") || line.contains("at most");
+        let says_why = line.contains("not a token of this agency") || line.contains("at most");
         assert!(line.starts_with(token.as_str()) && line.contains(&format!(",{result},")), "{line}");
         assert_eq!(says_why, *result == "unknown_token", "{line}");
     }

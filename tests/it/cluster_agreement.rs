@@ -42,7 +42,7 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
             text.contains("no majority shows which one is right").then_some(text)
         })
         .await;
-        assert!(reason.contains("Empty no folder before that"), "{reason}");
+        assert!(reason.contains("Do not empty any data directory before that"), "{reason}");
         let status = cluster.status(victim).await;
         assert!(status.not_ready.contains("differs from that of"), "{}", status.not_ready);
 

@@ -241,7 +241,7 @@ async fn cluster_backup_reports_a_missing_disk_and_waits_for_it() {
     cluster.node(0).stop(TIMEOUT).unwrap();
     std::fs::rename(&to, &disk).unwrap();
     cluster.restart(0).await;
-    complains(&cluster, 0, "there is no such folder").await;
+    complains(&cluster, 0, "there is no such directory").await;
     let log = std::fs::read_to_string(cluster.fleet.nodes[0].log_file()).unwrap();
     assert!(log.contains("NOTHING IS BACKED UP"), "{log}");
     std::fs::create_dir(&to).unwrap();
@@ -267,9 +267,9 @@ async fn cluster_backup_reports_a_missing_disk_before_its_first_attempt() {
         settings.backup = BackupConfig { to, key, log_every_ms: 3_600_000, ..BackupConfig::default() };
     })
     .await;
-    complains(&cluster, 0, "there is no such folder").await;
+    complains(&cluster, 0, "there is no such directory").await;
     let check = run(&["node", "--check", "--config", text(cluster.fleet.nodes[0].config_file())]);
-    assert!(check["warnings"].to_string().contains("there is no such folder"), "{check}");
+    assert!(check["warnings"].to_string().contains("there is no such directory"), "{check}");
 }
 
 /// The fixture is described in src/store/backup/tests/restoring.rs.

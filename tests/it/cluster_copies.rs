@@ -13,7 +13,7 @@ use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, api, eventually, image};
 
 /// The error message of an outdated copy.
-const OUTDATED: &str = "its data folder is an outdated copy";
+const OUTDATED: &str = "its data directory is an outdated copy";
 
 /// Writes people through a node.
 async fn write(cluster: &Cluster, through: usize, numbers: std::ops::Range<u32>) {

@@ -200,7 +200,7 @@ async fn cluster_membership_cluster_is_formed_once_from_valid_nodes() {
     let endpoint = cluster.node(0).client_address();
     let http = cluster.node(0).config().http_listen.unwrap().to_string();
     for (address, way_out) in
-        [(&endpoint, "name the one for peers"), (&http, "use the address for other nodes (peer_listen)")]
+        [(&endpoint, "use its peer address"), (&http, "use the address for other nodes (peer_listen)")]
     {
         let (code, _, err) = run(["cluster", "init", "-e", &endpoint, address]);
         assert!(code != 0 && err.contains(way_out), "{err}");

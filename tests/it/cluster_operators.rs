@@ -50,9 +50,9 @@ async fn cluster_operators_see_problems_and_remedies() {
         (lines.len() >= before + count).then(|| lines[before..].join("\n"))
     };
     let gone = eventually("the leader to miss it", TIMEOUT, async || told(1)).await;
-    assert!(gone.contains("WARN") && gone.contains("has not answered"), "{gone}");
+    assert!(gone.contains("WARN") && gone.contains("has not responded"), "{gone}");
     let (code, out, err) = status(&[]);
-    assert!(code == 0 && out.starts_with(&format!("{dead_name} does not answer")), "{out}{err}");
+    assert!(code == 0 && out.starts_with(&format!("{dead_name} does not respond")), "{out}{err}");
     assert!(out.lines().next().unwrap().contains("one more voter lost stops all writes"), "{out}");
     assert_eq!(status(&["--check"]).0, 1);
 
@@ -71,14 +71,14 @@ async fn cluster_operators_see_problems_and_remedies() {
         (lines.len() >= before + count).then(|| lines[before..].join("\n"))
     };
     let back = eventually("the leader to see it again", TIMEOUT, async || told(2)).await;
-    assert!(back.lines().count() == 2 && back.contains("answers again"), "{back}");
+    assert!(back.lines().count() == 2 && back.contains("responds again"), "{back}");
     let log = std::fs::read_to_string(cluster.fleet.nodes[leader].log_file()).unwrap();
     assert!(!log.contains("openraft"), "{log}");
 
     // Client ports are given instead of peer ports.
     let (code, _, err) =
         run(["cluster", "add", "-e", &endpoint, &cluster.fleet.nodes[live].client_address()]);
-    let expected = format!("the address for clients of {live_name}; name the one for peers");
+    let expected = format!("the client address of {live_name}; use its peer address");
     assert!(code == 2 && err.contains(&expected), "{err}");
 
     // A removed node reports its removal, and still returns the status of the others.
@@ -112,5 +112,5 @@ fn no_writes(endpoint: &str) {
     // A write that got no response has an unknown outcome. Retrying it requires the request id that the CLI generated.
     let lan = r#"{"birth_date":"1990","gender":"female","birth_name":{"family":"Nguyễn","given":"Lan"}}"#;
     let (code, _, err) = run(["person", "create", "-e", endpoint, "--timeout", "3", lan]);
-    assert!(code == 3 && err.contains("repeat the command with --request-id "), "{err}");
+    assert!(code == 3 && err.contains("rerun the command with --request-id "), "{err}");
 }

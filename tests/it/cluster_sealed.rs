@@ -205,7 +205,7 @@ async fn cluster_sealed_master_key_is_required_and_can_be_replaced() {
 
     configure(&mut cluster, i, |encryption| encryption.key_file = None);
     let said = refused(&mut cluster, i);
-    assert!(said.contains("the configuration names none") && said.contains("nothing is lost"), "{said}");
+    assert!(said.contains("none is configured") && said.contains("nothing is lost"), "{said}");
     configure(&mut cluster, i, |encryption| encryption.key_file = Some(new.clone()));
     let said = refused(&mut cluster, i);
     assert!(said.contains("another key than the configured one"), "{said}");

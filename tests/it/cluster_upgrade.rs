@@ -137,7 +137,10 @@ async fn cluster_upgrade_from_the_second_release_continues_and_raises_the_cluste
     let endpoint = cluster.fleet.nodes[0].client_address();
     let mut feed = tax(&cluster).await;
     let (code, out, err) = run(["cluster", "upgrade", "-e", &endpoint, "--now"]);
-    assert!(code == 0 && out.contains(&format!("level {}", dancu::domain::level::HIGHEST)), "{out}{err}");
+    assert!(
+        code == 0 && out.contains(&format!("cluster version {}", dancu::domain::level::HIGHEST)),
+        "{out}{err}"
+    );
 
     // What the old release recorded is unchanged, and new records have more detail.
     let spouse =
@@ -204,10 +207,10 @@ async fn level_rises_when_an_operator_says_so(cluster: &Cluster) {
     let upgrade = |flags: &[&str]| run([&["cluster", "upgrade", "-e", &endpoint], flags].concat());
     let shown = eventually("the leader to hear from all nodes", TIMEOUT, async || {
         let (code, out, _) = upgrade(&["--check"]);
-        (code == 1 && out.contains("The level rises at")).then_some(out)
+        (code == 1 && out.contains("The cluster version is raised at")).then_some(out)
     })
     .await;
-    assert!(shown.starts_with("level 0; version"), "{shown}");
+    assert!(shown.starts_with("cluster version 0; dancu"), "{shown}");
     let (code, out, err) = run(["cluster", "status", "-e", &endpoint]);
     assert!(code == 0 && out.contains("`dancu cluster upgrade`"), "{out}{err}");
 

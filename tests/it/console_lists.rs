@@ -114,7 +114,7 @@ fn console_list_check_survives_a_lost_connection_and_cleans_up() {
     // No node responds until the cluster is back.
     dev.interrupt();
     press(&browser, "/lists/compare", "");
-    let waiting = shows(&browser, "The register does not answer.");
+    let waiting = shows(&browser, "The registry does not respond.");
     assert!(waiting.contains("data-renewed-after=\"2\"") && waiting.contains("<progress"), "{waiting}");
     browser.look("list-waiting", &["/lists"]);
     let dev = Dev::start_at(&data, port);

@@ -183,11 +183,11 @@ fn console_extract_can_be_verified() {
     assert!(desk.browser.page(&url, "vi").contains(code), "a reload issues nothing new");
     let check = |code: &str| desk.browser.post("/register/check", &entries(&[("code", code)]));
     let checked = check(code);
-    assert!(["The register signed", "Hoa", "Minh"].iter().all(|part| checked.contains(part)), "{checked}");
+    assert!(["The registry signed", "Hoa", "Minh"].iter().all(|part| checked.contains(part)), "{checked}");
     for at in (10..code.len() - 10).step_by(97) {
         let other = if &code[at..=at] == "0" { "1" } else { "0" };
         let checked = check(&[&code[..at], other, &code[at + 1..]].concat());
-        assert!(!checked.contains("The register signed"), "digit {at}: {checked}");
+        assert!(!checked.contains("The registry signed"), "digit {at}: {checked}");
     }
 
     desk.run(&["event", "death", "--id", &hoa]);

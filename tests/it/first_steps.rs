@@ -60,7 +60,7 @@ fn first_steps_empty_published_statistics_are_explained() {
     let (_folder, dev, here, there) = two_clerks();
     register_mother(&here);
     let (code, out, err) = run(there.arguments(&["stats", "--by", "province"]));
-    assert!(code == 0 && format!("{out}{err}").contains("when the register was still empty"), "{out}{err}");
+    assert!(code == 0 && format!("{out}{err}").contains("when the registry was still empty"), "{out}{err}");
     dev.interrupt();
 }
 

@@ -321,7 +321,7 @@ fn import_of_standard_input_writes_rejects_to_the_given_file_only() {
     let mut other = dancu(import);
     let (code, _, err) = ended(other.arg(&file).output().unwrap());
     assert_eq!(code, 2, "{err}");
-    assert!(err.contains("Mend that"), "{err}");
+    assert!(err.contains("Fix that"), "{err}");
     let mut over = dancu(["import", "-e", &address, "--check", "--rejects"]);
     let (code, _, err) = ended(over.arg(&file).arg(&file).output().unwrap());
     assert_eq!(code, 2, "{err}");

@@ -130,7 +130,7 @@ fn node_trouble_certificates() {
     assert!(code == 2 && err.contains("is not allowed in a certificate"), "{err}");
     assert_eq!((issue("node-1").0, issue("node-2").0), (0, 0));
     assert_eq!(certs(&["issue", "agency", "G12"]).0, 0);
-    assert_eq!(certs(&["renew"]).1.lines().next(), Some("no certificate ends within 60 days"));
+    assert_eq!(certs(&["renew"]).1.lines().next(), Some("no certificate expires within 60 days"));
     let (code, out, err) = certs(&["renew", "--within", "400"]);
     assert!(
         code == 0 && out.contains("clients: agency G12") && out.contains("peers: node node-2"),

@@ -42,7 +42,7 @@ pub async fn run(args: Args) -> Result<ExitCode, Failure> {
     };
     let (mut node, mut next, mut whole) = (0, 0, false);
     let broke = |status: tonic::Status| {
-        Failure::Unavailable(format!("the export broke off: {}. Run it again", status.message()))
+        Failure::Unavailable(format!("the export was interrupted: {}. Run it again", status.message()))
     };
     while let Some(part) = parts.message().await.map_err(broke)? {
         let mut lines = Vec::new();

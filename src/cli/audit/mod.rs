@@ -84,7 +84,7 @@ async fn node_id(client: &Client, named: Option<&str>) -> Result<u64, Failure> {
     let one = QueryAccessesRequest { limit: 1, ..QueryAccessesRequest::default() };
     let nodes = client.query_accesses(one).await?.coverage;
     let found = nodes.iter().find(|node| node.name == named).map(|node| node.node_id);
-    found.ok_or_else(|| Failure::Input(format!("no node is called {named}")))
+    found.ok_or_else(|| Failure::Input(format!("no node is named {named}")))
 }
 
 pub use self::history::table_of;

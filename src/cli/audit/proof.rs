@@ -116,7 +116,7 @@ fn read_proof(path: &Path) -> Option<VerifiedProof> {
 /// When standard output cannot be written.
 fn show_proof(read: &VerifiedProof, pinned: Option<&[u8]>, output: &Output) -> Result<ExitCode, Failure> {
     let outcome = match &read.signed_by {
-        Ok(key) if pinned.is_some_and(|pinned| pinned != key) => Err("another key has signed"),
+        Ok(key) if pinned.is_some_and(|pinned| pinned != key) => Err("it was signed with another key"),
         Ok(key) => Ok(hex(key)),
         Err(why) => Err(*why),
     };
@@ -422,7 +422,7 @@ fn file(path: &Path, key: Option<Vec<u8>>) -> Result<Result<Report, Bad>, Failur
         Some(line::FORMAT_VERSION) => {}
         Some(form) => {
             let what = format!(
-                "{} has form {form}, which this version does not support: use a newer one",
+                "{} has format {form}, which this version does not support: use a newer one",
                 path.display()
             );
             return Err(Failure::Input(what));

@@ -35,7 +35,7 @@ pub struct Args {
     #[arg(long, value_parser = Code::parse)]
     code: Code,
     /// Directory of the CAs
-    #[arg(long, default_value = "dancu-certs")]
+    #[arg(long, value_name = "DIR", default_value = "dancu-certs")]
     folder: PathBuf,
 }
 

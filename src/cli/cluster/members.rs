@@ -74,7 +74,7 @@ pub async fn resolve_node_id(connect: &Connect, named: &str) -> Result<u64, Fail
     }
     let mut names: Vec<_> = members.iter().map(|member| member.name.as_str()).collect();
     names.sort_unstable();
-    Err(Failure::Input(format!("no node is called {named}: there are {}", names.join(", "))))
+    Err(Failure::Input(format!("no node is named {named}: there are {}", names.join(", "))))
 }
 
 /// Returns a client for the given node, or for the configured endpoints if no node is given.
@@ -119,7 +119,7 @@ pub async fn explain_wrong_address<T>(
         let Ok(status) = client.status(true).await else { continue };
         let member = status.nodes.into_iter().find_map(|node| node.member).unwrap_or_default();
         return Err(Failure::Input(format!(
-            "{peer} is the address for clients of {}; name the one for peers: {}",
+            "{peer} is the client address of {}; use its peer address: {}",
             member.name, member.peer_address
         )));
     }

@@ -26,14 +26,16 @@ pub async fn run(
     if hold {
         let missed = connect.client()?.hold_level().await?.not_reached;
         if !missed.is_empty() {
-            output.remark(format!("not notified: {}; the others hold the level", missed.join(", ")))?;
+            output.remark(format!(
+                "not notified: {}; the others hold the cluster version",
+                missed.join(", ")
+            ))?;
         }
     }
     let nodes = read_status(connect, false).await?.nodes;
     let upgrade = Upgrade::of(&nodes).ok_or_else(|| {
         Failure::Negative(
-            "all nodes run an earlier version that knows no levels: upgrade them one after the other"
-                .to_owned(),
+            "all nodes run a release without cluster versions: upgrade them one at a time".to_owned(),
         )
     })?;
     output.result(|| upgrade.json(), || upgrade.text())?;

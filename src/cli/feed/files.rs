@@ -61,7 +61,7 @@ pub fn pretty(content: &impl Serialize) -> Vec<u8> {
 fn write_failure(path: &Path, error: StorageError) -> Failure {
     let error = match error {
         StorageError::Io { source, .. } => {
-            format!("{source}. Allow the user of this command to write there, or name another place")
+            format!("{source}. Allow the user of this command to write there, or specify another location")
         }
         StorageError::Full { .. } => {
             "the disk is full. Free space on it, then run the command again".to_owned()
@@ -80,7 +80,7 @@ pub fn lock(folder: &Path) -> Result<File, Failure> {
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(Failure::Input(format!(
-            "another command uses {}: nothing was sent or changed. End that command first, or name another folder",
+            "another command uses {}: nothing was sent or changed. Stop that command first, or specify another directory",
             folder.display()
         ))),
         Err(TryLockError::Error(error)) => Err(file_failure("lock", &folder.join(LOCK), &error)),
@@ -123,7 +123,7 @@ pub fn secret(path: &Path) -> Result<String, Failure> {
 pub fn random(bytes: usize) -> Result<String, Failure> {
     let mut random = vec![0; bytes];
     let made = SystemRandom::new().fill(&mut random);
-    made.map_err(|_| Failure::Fault("the system gives no random numbers".to_owned()))?;
+    made.map_err(|_| Failure::Fault("the system provides no random numbers".to_owned()))?;
     Ok(hex(&random))
 }
 
@@ -147,7 +147,7 @@ mod tests {
         ];
         for error in errors.map(|error| error.to_string()) {
             assert!(error.starts_with(&format!("cannot write {}/", file.display())), "{error}");
-            assert!(error.contains("name another place") && !error.contains("node"), "{error}");
+            assert!(error.contains("specify another location") && !error.contains("node"), "{error}");
         }
     }
 

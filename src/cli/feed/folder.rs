@@ -146,7 +146,7 @@ impl FeedDirectory {
             number => manifest(path, number)?,
         };
         if let Some((other, _)) = last.as_ref().filter(|(last, _)| last.feed != feed) {
-            let text = format!("{} holds the feed {}: name another folder", path.display(), other.feed);
+            let text = format!("{} holds the feed {}: specify another directory", path.display(), other.feed);
             return Err(Failure::Input(text));
         }
         let (files, last, cursor, complete_revision) = match last {
@@ -245,6 +245,7 @@ impl FeedDirectory {
 #[derive(clap::Args)]
 pub struct Check {
     /// The directory
+    #[arg(value_name = "DIR")]
     folder: PathBuf,
     /// Also verify who created the files, with the CA that issued the agency's certificate, PEM
     #[arg(long, value_name = "FILE")]
@@ -288,11 +289,11 @@ pub fn run(args: &Check, output: &Output) -> Result<ExitCode, Failure> {
         || {
             let written = time::local(*written_at_ms);
             let whole =
-                format!("whole: {files} files until {written}, complete to revision {complete_revision}");
+                format!("intact: {files} files until {written}, complete to revision {complete_revision}");
             match (&problem, &signer) {
                 (Some(problem), _) => format!("not whole: {problem}"),
                 (None, Some(signer)) => format!("{whole}, made by {signer}"),
-                (None, None) => format!("{whole}; who made them is checked with --authority"),
+                (None, None) => format!("{whole}; add --authority to verify who signed them"),
             }
         },
     )?;
@@ -329,7 +330,9 @@ impl Verified {
         }
         if let Some(authority) = authority {
             match (signer(&signature_path(folder, number), (&manifest, &bytes), authority), &self.signer) {
-                (Err(why), _) => return Ok(Err(format!("it is unknown who made manifest {number}: {why}"))),
+                (Err(why), _) => {
+                    return Ok(Err(format!("the signer of manifest {number} is unknown: {why}")));
+                }
                 (Ok(signer), Some(first)) if signer != *first => {
                     return Ok(Err(format!("manifest {number} is by {signer}, not by {first}")));
                 }
@@ -461,6 +464,6 @@ mod tests {
         assert!(forged.is_ok() && is_whole(&files));
         assert!(made_by().unwrap_err().starts_with("manifest 3 is by "));
         fs::remove_file(signature_path(&files, 3)).unwrap();
-        assert!(made_by().unwrap_err().starts_with("it is unknown who made manifest 3"));
+        assert!(made_by().unwrap_err().starts_with("the signer of manifest 3 is unknown"));
     }
 }

@@ -33,7 +33,7 @@ pub struct Follow {
     /// Name of the feed
     name: String,
     /// Write numbered files into this directory, and continue after its last one
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     to: Option<PathBuf>,
     /// Close a file of changes after this many seconds
     #[arg(long, default_value_t = 60, value_name = "SECONDS", requires = "to", value_parser = clap::value_parser!(u64).range(1..))]
@@ -64,7 +64,7 @@ pub(super) async fn next(session: &mut FeedSession, keep_retrying: bool) -> Resu
     loop {
         match session.next().await.map_err(Failure::from) {
             Err(Failure::Unavailable(why)) if keep_retrying => {
-                dancu_ui::errln!("no node sends the feed, trying again: {why}");
+                dancu_ui::errln!("no node sends the feed, retrying: {why}");
             }
             answered => return answered,
         }

@@ -78,6 +78,7 @@ pub enum Command {
     /// Hold back the events of people that the receiver of `post` cannot process, including their later changes
     Park {
         /// Directory of `post`
+        #[arg(value_name = "DIR")]
         folder: PathBuf,
         /// Uids of the people, from the ids of their events, after the revision
         #[arg(required = true)]

@@ -65,7 +65,7 @@ pub struct Post {
     #[arg(long, value_name = "BYTES", default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(1..))]
     max_bytes: u32,
     /// Directory for the cursor and the signing key
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     state: PathBuf,
     /// Continue even if the receiver has responded with 410 (gone)
     #[arg(long)]
@@ -82,7 +82,7 @@ pub async fn run(args: Post, output: &Output) -> Result<ExitCode, Failure> {
     let mut state = State::open(&args.state, &args.name, &redacted_url(&url))?;
     if state.is_gone() && !args.again {
         let text = format!(
-            "{} has answered that it takes no more (410): `--again` asks it again",
+            "{} has responded that it accepts no more events (410): `--again` retries",
             redacted_url(&url)
         );
         return Err(Failure::Negative(text));
@@ -91,7 +91,7 @@ pub async fn run(args: Post, output: &Output) -> Result<ExitCode, Failure> {
     let trust = TlsConfig::load(args.authority, client.options().certificates.agency.clone());
     let mut receiver = Receiver {
         url,
-        trust: trust.map_err(|error| Failure::Input(format!("no certificate can be judged: {error}")))?,
+        trust: trust.map_err(|error| Failure::Input(format!("certificates cannot be verified: {error}")))?,
         keys: state.keys()?,
         origin: client.context().agency_id,
         token: args.token,
@@ -105,7 +105,7 @@ pub async fn run(args: Post, output: &Output) -> Result<ExitCode, Failure> {
         output.remark(format!("the receiver checks signatures with whpk_{public}"))?;
     }
     send(&client, &mut state, &mut receiver).await?;
-    Err(Failure::Negative(format!("{} takes no more (410)", redacted_url(&receiver.url))))
+    Err(Failure::Negative(format!("{} accepts no more events (410)", redacted_url(&receiver.url))))
 }
 
 /// Sends everything after the stored cursor, until the receiver responds with 410.

@@ -127,7 +127,7 @@ impl Receiver {
                     self.max_bytes = size / 2;
                     self.limit_body_size(self.max_bytes);
                     dancu_ui::errln!(
-                        "{} takes no {size} bytes at once: sending at most {}",
+                        "{} rejects requests of {size} bytes: sending at most {}",
                         redacted_url(&self.url),
                         size / 2
                     );
@@ -149,7 +149,7 @@ impl Receiver {
             };
             if why != known {
                 let (url, ids) = (redacted_url(&self.url), unsent.ids(&batch));
-                dancu_ui::errln!("{url} did not take the events {ids}, trying until it does: {why}");
+                dancu_ui::errln!("{url} did not accept the events {ids}, retrying until it does: {why}");
                 known = why;
             }
             sleep(retry_after.unwrap_or(backoff)).await;
@@ -259,7 +259,7 @@ impl Receiver {
         Ok(match answer {
             Ok(Ok(answer)) => Ok(answer.map(drop)),
             Ok(Err(error)) => Err(reason(&error)),
-            Err(_) => Err(format!("it did not answer within {} s", self.timeout.as_secs_f32())),
+            Err(_) => Err(format!("it did not respond within {} s", self.timeout.as_secs_f32())),
         })
     }
 
@@ -501,8 +501,8 @@ pub fn parse_url(text: &str) -> Result<Uri, String> {
         return Err(expected());
     }
     if url.authority().is_some_and(|host| host.as_str().contains('@')) {
-        let text = "the address of the receiver names a user, and other users of this machine can read it: leave the user and the \
-                    password out, and name a file with --token that contains `Basic` and both in base64";
+        let text = "the receiver's URL contains a user name, which other users of this machine can read: remove the user and the \
+                    password, and pass a file with --token that contains `Basic` and both in base64";
         return Err(text.to_owned());
     }
     if url.port().is_some() {

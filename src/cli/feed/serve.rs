@@ -109,7 +109,7 @@ pub async fn run(args: Serve, output: &Output) -> Result<ExitCode, Failure> {
     let listener = TcpListener::bind(args.listen).await.map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?;
     output.remark(format!(
-        "{} is at http://{address}/ for holders of {}",
+        "{} is at http://{address}/ for clients with the secret in {}",
         source.feed,
         source.secret.display()
     ))?;

@@ -62,8 +62,11 @@ impl State {
         let stored = read(&folder.join(STATE))?.map(|(stored, _)| stored);
         let mut stored = stored.unwrap_or_else(|| Stored { feed: feed.to_owned(), ..Stored::default() });
         if stored.feed != feed {
-            let text =
-                format!("{} belongs to the feed {}: name another folder", folder.display(), stored.feed);
+            let text = format!(
+                "{} belongs to the feed {}: specify another directory",
+                folder.display(),
+                stored.feed
+            );
             return Err(Failure::Input(text));
         }
         if !stored.receiver.is_empty() && stored.receiver != receiver {
@@ -144,7 +147,8 @@ impl State {
         let [path, old] = [KEY, OLD_KEY].map(|name| self.folder.join(name));
         if !path.exists() {
             let made = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new());
-            let made = made.map_err(|_| Failure::Fault("the system gives no random numbers".to_owned()))?;
+            let made =
+                made.map_err(|_| Failure::Fault("the system provides no random numbers".to_owned()))?;
             write(&path, made.as_ref())?;
         }
         let old = old.exists().then_some(old);

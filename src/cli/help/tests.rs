@@ -139,6 +139,19 @@ fn user_input_is_not_translated() {
 }
 
 #[test]
+fn lab_commands_are_listed_apart_from_those_for_production() {
+    let help = crate::documented().render_help().to_string();
+    let group = help.split("\n\n").find(|group| group.contains("not for production")).unwrap();
+    let names: Vec<&str> = group
+        .lines()
+        .skip(1)
+        .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
+        .filter(|name| !name.is_empty())
+        .collect();
+    assert_eq!(names, ["dev", "demo", "generate", "bench"], "{help}");
+}
+
+#[test]
 fn every_command_is_in_one_group() {
     let command = Command::new("x")
         .subcommands(["node", "verify", "other"].map(|name| Command::new(name).about("does it")));

@@ -246,13 +246,13 @@ fn base_port(args: &Args) -> Result<u16, Failure> {
     let data = args.data.display();
     let formed: u16 = text.trim().parse().map_err(|_| {
         Failure::Input(format!(
-            "{data}/{PORT_FILE} does not hold a port: correct it, or give another folder with --data"
+            "{data}/{PORT_FILE} does not hold a port: correct it, or give another directory with --data"
         ))
     })?;
     match args.base_port {
         Some(port) if port != formed => Err(Failure::Input(format!(
-            "the nodes of the cluster in {data} know each other by the ports from {formed} on: start it with \
-             --base-port {formed}, or give another folder with --data"
+            "the cluster in {data} was formed with the ports from {formed} on: start it with --base-port {formed}, or give \
+             another directory with --data"
         ))),
         _ => Ok(formed),
     }

@@ -37,6 +37,7 @@ fn folder(given: Option<&Path>) -> Result<(PathBuf, Option<TempDir>), Failure> {
         return Ok((given.to_owned(), None));
     }
     let made = tempfile::tempdir();
-    let made = made.map_err(|error| Failure::Input(format!("cannot make a temporary folder: {error}")))?;
+    let made =
+        made.map_err(|error| Failure::Input(format!("cannot create a temporary directory: {error}")))?;
     Ok((made.path().to_owned(), Some(made)))
 }

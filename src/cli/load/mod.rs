@@ -54,7 +54,7 @@ pub struct Args {
     #[arg(long, short)]
     config: PathBuf,
     /// Data directory of the node: an empty one, or that of an interrupted load [default: the one in the configuration]
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     into: Option<PathBuf>,
     /// The files are tables; this TOML file maps their columns to fields: see `dancu import --help`
     #[arg(long)]
@@ -83,7 +83,7 @@ struct Load {
 pub fn first_node(file: &Path, folder: Option<PathBuf>) -> Result<NodeConfig, Failure> {
     let config = NodeConfig::load(file).map_err(|error| Failure::Input(localize(error.message())))?;
     if config.role != Role::Central {
-        let text = "a cluster begins with a central node: write role = \"central\" into the configuration, or name another one";
+        let text = "a cluster starts with a central node: set role = \"central\" in the configuration, or specify another one";
         return Err(Failure::Input(text.to_owned()));
     }
     Ok(NodeConfig { data_dir: folder.unwrap_or(config.data_dir), ..config })
@@ -131,7 +131,7 @@ impl Load {
         let building = machine::blocking(move || self.build()).await;
         let (tally, folder) = building.map_err(Failure::fault)??;
         let incomplete =
-            |why: StorageError| format!("{why}\nThe load is not complete. Mend that, and {RESUME_HINT}");
+            |why: StorageError| format!("{why}\nThe load is not complete. Fix that, and {RESUME_HINT}");
         let node = recovery::found(&config, folder).await.map_err(|why| Failure::Fault(incomplete(why)))?;
         Ok((tally, node))
     }
@@ -165,9 +165,9 @@ impl Load {
         let loader = Loader::new(&unfinished, author, self.options().map_err(failure)?);
         let parts = reading::read(&loader, &mut sources, &tally)?;
         reading::list_rejects(&loader, &parts, &files, &mut tally)?;
-        tally.does("sorting the numbers, households and names that lead to people");
+        tally.does("sorting the indexes of numbers, households and names");
         let merged = loader.merge(&parts).map_err(failure)?;
-        tally.does("making the state");
+        tally.does("building the database");
         let building = loader.build(data, &parts, merged).map_err(failure)?;
         ConflictResolver::new(building, &loader, &parts, &files).decide(&mut tally)?;
         tally.finish(&sources)?;
@@ -190,11 +190,11 @@ fn failure(error: StorageError) -> Failure {
     match error {
         StorageError::Folder { .. } | StorageError::Keys { .. } => Failure::Input(error.to_string()),
         StorageError::Full { action, path } => Failure::Fault(format!(
-            "the disk is full: cannot {action} {}. Make room, and {RESUME_HINT}",
+            "the disk is full: cannot {action} {}. Free some disk space, and {RESUME_HINT}",
             path.display()
         )),
         StorageError::Io { action, path, source } => Failure::Fault(format!(
-            "cannot {action} {}: {source}. Mend that, and {RESUME_HINT}",
+            "cannot {action} {}: {source}. Fix that, and {RESUME_HINT}",
             path.display()
         )),
         StorageError::Rocks { action, path, source } => Failure::Fault(format!(

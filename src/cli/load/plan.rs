@@ -113,8 +113,8 @@ impl Plan {
         };
         let data = folder.parent().unwrap_or(folder).display();
         Err(Failure::Input(format!(
-            "a load into {data} was interrupted, and {what}. Nothing was changed. Use the same inputs to continue, or empty {data} to begin \
-             anew"
+            "a load into {data} was interrupted, and {what}. Nothing was changed. Use the same inputs to continue, or empty \
+             {data} to start over"
         )))
     }
 }

@@ -58,8 +58,7 @@ pub fn read(loader: &Loader, sources: &mut [Source], tally: &Tally) -> Result<Ve
         drop(sender);
         let mut parts = Vec::new();
         for thread in threads {
-            let made =
-                thread.join().map_err(|_| Failure::Fault("a thread that made parts died".to_owned()))?;
+            let made = thread.join().map_err(|_| Failure::Fault("a worker thread panicked".to_owned()))?;
             parts.extend(made?);
         }
         parts.extend(sent?);

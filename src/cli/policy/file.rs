@@ -112,7 +112,7 @@ async fn diff_and_apply(
                         + "\n"
                 }
             };
-            let done = if only_check { "nothing was changed; to be put" } else { "put" };
+            let done = if only_check { "nothing was changed; to be applied" } else { "put" };
             format!("{shown}{done}: {put}, of which {changed} change something")
         },
     )

@@ -166,7 +166,7 @@ async fn lift(asked: Lift, output: &Output) -> Result<ExitCode, Failure> {
     } else {
         (
             format!("{agency_id} may verify this person again"),
-            "nothing to lift: the agency has made no wrong claims, or there is no such person",
+            "nothing to lift: the agency has no failed verification attempts, or there is no such person",
         )
     };
     let period = LiftedPeriod { from_ms: from.unwrap_or(0), until_ms: until.unwrap_or(0) };

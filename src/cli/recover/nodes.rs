@@ -81,7 +81,7 @@ impl Folder {
                 let name = identity.map(|identity| identity.name).unwrap_or_default();
                 NodeConfig::loopback(&name, Role::Central, folder)
             }
-            (None, None) => return Err(Failure::Input("name a --data-dir or a --config".to_owned())),
+            (None, None) => return Err(Failure::Input("specify --data-dir or --config".to_owned())),
         };
         if let Some(folder) = &self.data_dir {
             config.data_dir.clone_from(folder);
@@ -132,7 +132,7 @@ async fn read_path(place: &Path) -> Result<Vec<Report>, Failure> {
         Ok(LookOutput::Several { nodes }) => Ok(nodes),
         Ok(LookOutput::One(node)) => Ok(vec![*node]),
         Err(_) => Err(Failure::Input(format!(
-            "{} is not what `dancu recover look --json` writes. Name a configuration, a data folder or such a file",
+            "{} is not what `dancu recover look --json` writes. Specify a configuration, a data directory or such a file",
             place.display()
         ))),
     }

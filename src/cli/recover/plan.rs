@@ -167,7 +167,7 @@ fn restore_steps(backup: &Source, survivors: &[Found]) -> Vec<Step> {
         steps.extend([
             step(
                 &node.name,
-                "mv DATA_FOLDER DATA_FOLDER.old",
+                "mv DATA_DIR DATA_DIR.old",
                 "keep it: it may hold audit records that the backup lacks",
             ),
             step(&node.name, "systemctl start dancu@node", ""),
@@ -191,7 +191,7 @@ fn describe_fate(node: &Found, fate: Fate) -> String {
             format!("joins with its data; uncommitted entries that it drops: {}", grouped(drops))
         }
         Fate::Filled if node.damage.is_some() => "joins with an empty data directory".to_owned(),
-        Fate::Filled => "holds another past: is filled anew".to_owned(),
+        Fate::Filled => "has a diverged history: copies all data again".to_owned(),
     }
 }
 
@@ -228,7 +228,7 @@ fn steps(plan: &Plan<'_>) -> Vec<Step> {
     if !plan.has_begun {
         if !is_central(first) {
             let command = format!("sed -i 's/^role = .*/role = \"central\"/' {CONFIG}");
-            step(&first.name, command, "a cluster begins with a central node");
+            step(&first.name, command, "a cluster starts with a central node");
         }
         step(
             &first.name,
@@ -244,7 +244,7 @@ fn steps(plan: &Plan<'_>) -> Vec<Step> {
                 let command = format!("{AS_NODE} dancu recover join --config {CONFIG} {peer}");
                 step(&node.name, command, "keeps its data");
             }
-            Fate::Filled => step(&node.name, "mv DATA_FOLDER DATA_FOLDER.old".to_owned(), "is filled anew"),
+            Fate::Filled => step(&node.name, "mv DATA_DIR DATA_DIR.old".to_owned(), "copies all data again"),
         }
         step(&node.name, "systemctl start dancu@node".to_owned(), "");
     }
@@ -260,7 +260,7 @@ fn steps(plan: &Plan<'_>) -> Vec<Step> {
 
 fn text(plan: &Plan<'_>) -> String {
     let first = plan.survivor;
-    let begins = if plan.has_begun { "began the new cluster: start it" } else { "begins the new cluster" };
+    let begins = if plan.has_begun { "started the new cluster: start it" } else { "starts the new cluster" };
     let others = plan.others.iter().map(|(node, fate)| (*node, describe_fate(node, *fate)));
     let nodes = several("then", std::iter::once((first, begins.to_owned())).chain(others));
     let unseen: Vec<&str> = plan.unseen.iter().map(|member| member.name.as_str()).collect();

@@ -157,7 +157,7 @@ impl Sender {
 pub struct Submit {
     #[command(flatten)]
     sender: Sender,
-    #[arg(long, value_name = "DOUBTS", value_delimiter = ',', display_order = SHARED, help = tr(m::HELP_WRITE_CONFIRM))]
+    #[arg(long, value_name = "WARNINGS", value_delimiter = ',', display_order = SHARED, help = tr(m::HELP_WRITE_CONFIRM))]
     confirm: Vec<Doubt>,
     #[arg(long, value_name = "REVISION", default_value_t = 0, hide_default_value = true, display_order = SHARED, help = tr(m::HELP_WRITE_SEEN))]
     seen: u64,

@@ -57,7 +57,7 @@ pub enum Command {
     Approve {
         #[command(flatten)]
         step: Step,
-        #[arg(long, value_name = "DOUBTS", value_delimiter = ',', help = tr(m::HELP_WRITE_CONFIRM))]
+        #[arg(long, value_name = "WARNINGS", value_delimiter = ',', help = tr(m::HELP_WRITE_CONFIRM))]
         confirm: Vec<Doubt>,
     },
     #[command(about = tr(m::HELP_REQUEST_REJECT), mut_arg("note", |note| note.required(true)))]

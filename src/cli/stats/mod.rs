@@ -264,9 +264,9 @@ mod tests {
     fn empty_published_figures_are_explained() {
         let ages_on = dates::date("2026-12-01").ok();
         let empty = Figures { columns: Vec::new(), counts: Vec::new(), ages_on };
-        assert!(kind_of(&empty, false, 0).contains("2026-12-01, when the register was still empty"));
+        assert!(kind_of(&empty, false, 0).contains("2026-12-01, when the registry was still empty"));
         assert!(kind_of(&empty, false, 7).contains("no group had 10 people on 2026-12-01"));
-        assert_eq!(kind_of(&empty, true, 0), "exact figures");
+        assert_eq!(kind_of(&empty, true, 0), "exact counts");
     }
 
     #[derive(Parser)]
@@ -289,12 +289,12 @@ mod tests {
     fn errors_refer_to_the_options() {
         let cases = [
             ("--events --from 2026-01 --by age", "events have no ages"),
-            ("--by month", "--by month goes with --events"),
-            ("--by year-of-age", "published figures have ages"),
+            ("--by month", "--by month requires --events"),
+            ("--by year-of-age", "published statistics have ages"),
             ("--by age,year-of-age --exact", "not both"),
             ("--by gender,sex", "twice"),
-            ("--as-of 2026-12-02", "published figures are those"),
-            ("--as-of 17", "published figures are those"),
+            ("--as-of 2026-12-02", "published statistics are those"),
+            ("--as-of 17", "published statistics are those"),
             ("--as-of 2027-01 --exact", "in the future"),
             ("--events --from 2026", "2026 is not a month"),
             ("--events --from 2026-13", "2026-13 is not a month"),

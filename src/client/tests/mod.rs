@@ -144,7 +144,7 @@ async fn write_with_lost_responses_has_unknown_outcome() {
     let error = client.create(client.context(), CreatePerson::default()).await.unwrap_err();
     assert!(error.is_unknown(), "{error}");
     assert_eq!(error.reason(), ErrorReason::NoQuorum);
-    assert!(error.to_string().contains("repeat it with the same request id"), "{error}");
+    assert!(error.to_string().contains("retry with the same request id"), "{error}");
     let ids = fake.seen();
     assert!(ids.len() > 1 && ids.iter().all(|id| *id == ids[0]), "{} attempts", ids.len());
 }
@@ -167,7 +167,7 @@ async fn unreachable_cluster_fails_before_the_deadline() {
     let unknown = "no-such-host.invalid:7001".to_owned();
     let client = client(&[&dead, &unknown], LONG, LONG);
     let error = client.create(client.context(), CreatePerson::default()).await.unwrap_err();
-    assert!(!error.is_unknown() && !error.message().contains("no answer within"), "{error}");
+    assert!(!error.is_unknown() && !error.message().contains("no response within"), "{error}");
     assert_eq!(error.code(), Code::Unavailable, "{error}");
     assert!(error.message().contains(&format!("{dead}: nothing listens there")), "{error}");
     assert!(error.message().contains(&format!("{unknown}: ")), "{error}");

@@ -478,7 +478,7 @@ mod tests {
             "{vietnamese}"
         );
         let silent = Uses { ended_at_ms: Some(0), ..Uses::default() };
-        assert!(shown(&silent).contains("No node answered in time."));
+        assert!(shown(&silent).contains("No node responded in time."));
     }
 
     #[test]

@@ -423,7 +423,7 @@ mod tests {
             place("agency=BANK01") < place(">access suspended<")
                 && place(">access suspended<") < place("agency=G01")
         );
-        assert!(shown.contains("many wrong claims"));
+        assert!(shown.contains("many failed verifications"));
     }
 
     #[test]
@@ -470,7 +470,7 @@ mod tests {
         };
         for query in ["", "agency=BANK01"] {
             let shown = shown(&known, query);
-            assert!(shown.contains("BANK01") && shown.contains("did not answer"), "{shown}");
+            assert!(shown.contains("BANK01") && shown.contains("did not respond"), "{shown}");
         }
         let without = AgencyData { refusals: None, ..known };
         assert!(shown(&without, "").contains("dancu audit find --refused"));

@@ -410,7 +410,7 @@ mod tests {
             ..NodeStatus::default()
         };
         let page = one(&view, &view.nodes[5], NOW).into_string();
-        assert!(page.contains("no answer") && page.contains("unreachable"), "{page}");
+        assert!(page.contains("no response") && page.contains("unreachable"), "{page}");
         assert!(!page.contains("Last applied entry") && !page.contains("Free on its disk"));
     }
 }

@@ -240,9 +240,10 @@ mod tests {
         view.nodes[1].state = NodeState::Unspecified.into();
         view.nodes[1].problem = "refused <b>".to_owned();
         view.nodes[9].disk_free_bytes = 0;
-        for (language, text) in
-            [(Language::En, "no answer: start it again"), (Language::Vi, "không trả lời: hãy khởi động lại")]
-        {
+        for (language, text) in [
+            (Language::En, "no response: start it again"),
+            (Language::Vi, "không trả lời: hãy khởi động lại"),
+        ] {
             let page = page(&view, language);
             assert!(
                 page.contains(text) && page.contains("<pre>systemctl restart dancu@node</pre>"),
@@ -290,7 +291,7 @@ mod tests {
         view.history.record(&view.nodes, Instant::now() + Duration::from_secs(602), NOW);
         let shown = |now_ms| body(&view, now_ms).into_string();
         assert!(shown(NOW + 1000).contains("elect a new leader") && !shown(NOW + 1000).contains("NO WRITES"));
-        assert!(shown(NOW + 7000).contains("NO WRITES: no node leads"));
+        assert!(shown(NOW + 7000).contains("NO WRITES: there is no leader"));
     }
 
     #[test]
@@ -301,13 +302,16 @@ mod tests {
             ..country()
         };
         let shown = page(&view, Language::En);
-        assert!(shown.contains("No node answers this console") && shown.contains("3 minutes ago"), "{shown}");
+        assert!(
+            shown.contains("No node responds to this console") && shown.contains("3 minutes ago"),
+            "{shown}"
+        );
         assert!(shown.contains("nobody is &lt;there&gt;") && shown.contains("1,234,567"), "{shown}");
         assert!(shown.contains("0 of 37") && !shown.contains("all well"), "{shown}");
         let never = ClusterView { problem: view.problem, ..ClusterView::default() };
-        assert!(page(&never, Language::En).contains("No node has answered yet"));
+        assert!(page(&never, Language::En).contains("No node has responded yet"));
         assert!(page(&never, Language::Vi).contains("Chưa có nút nào trả lời"));
-        assert!(page(&ClusterView::default(), Language::En).contains("asking the nodes"));
+        assert!(page(&ClusterView::default(), Language::En).contains("querying the nodes"));
     }
 
     #[test]

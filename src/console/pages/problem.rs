@@ -184,7 +184,7 @@ mod tests {
     async fn silent_node_does_not_hold_up_a_page() {
         let silent = with_timeout(std::future::pending::<Result<(), ClientError>>()).await;
         let notice = silent.unwrap_err().notice().into_string();
-        assert!(notice.contains("No node answered in time.") && notice.contains("dancu cluster status"));
+        assert!(notice.contains("No node responded in time.") && notice.contains("dancu cluster status"));
         assert!(matches!(with_timeout(async { Ok(7) }).await, Ok(7)));
     }
 }

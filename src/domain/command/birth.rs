@@ -12,7 +12,7 @@ use super::drafts::Drafts;
 use super::links::{link, linked, relation, remove};
 use super::{Step, Stop, View, checks, inheritance, numbers, protected_fields, spouse};
 use crate::consistency::exists_today;
-use crate::level::{CHANGES, FACTS, STANDING};
+use crate::level::{CHANGES, FACTS, VERSION_4};
 use crate::{date, facts, units};
 
 /// Records a birth.
@@ -37,7 +37,7 @@ pub(super) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<
     if let Some(new) = &birth.new_personal_id {
         numbers::generate(people, uid, new, "birth.new_personal_id")?;
     }
-    if people.stamp.counters.level >= STANDING {
+    if people.stamp.counters.level >= VERSION_4 {
         inheritance::nationality(people, uid)?;
         inheritance::residence(people, uid)?;
         let child = people.edit(uid);

@@ -88,7 +88,7 @@ mod tests {
     use super::super::random_events::NOW_MS;
     use super::super::{Counters, entropy_bytes};
     use super::*;
-    use crate::level::{HIGHEST, STANDING, needed};
+    use crate::level::{HIGHEST, VERSION_4, needed};
 
     fn decided(register: &Register, context: &RequestContext, op: Op, random: u64) -> Decision {
         let mut command = Command { context: Some(context.clone()), op: Some(op), ..Command::default() };
@@ -147,8 +147,8 @@ mod tests {
     fn check_is_an_unknown_command_in_earlier_cluster_versions() {
         let write = Events::new(1).next().unwrap().write;
         let command = Command { op: Some(Op::CheckWrite(write.clone())), ..Command::default() };
-        assert_eq!(needed(&command), STANDING);
-        for level in 0..STANDING {
+        assert_eq!(needed(&command), VERSION_4);
+        for level in 0..VERSION_4 {
             let decision = decided(&registry_at(level), &context(), Op::CheckWrite(write.clone()), 1);
             let Some(reply::Reply::Rejected(why)) = decision.reply.reply else { panic!("version {level}") };
             assert_eq!((why.reason(), why.field.as_str()), (ErrorReason::FieldInvalid, "op"));

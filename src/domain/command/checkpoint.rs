@@ -15,7 +15,7 @@ use dancu_proto::store::Blank;
 use dancu_proto::store::reply::Reply;
 
 use super::{Counters, Decision, Effect, Step, Stop, View, decision};
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 
 /// Records a checkpoint. Repeating the latest checkpoint changes nothing.
 pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) -> Step<V, Decision> {
@@ -34,7 +34,7 @@ pub(super) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) 
     if given.size == 0 {
         return Stop::rejected(ErrorReason::FieldInvalid, "size", api::CHECKPOINT_EMPTY_LOG);
     }
-    let is_of_writes = given.node_id == WRITE_LOG && counters.level >= STANDING;
+    let is_of_writes = given.node_id == WRITE_LOG && counters.level >= VERSION_4;
     let id = if is_of_writes { given.signer_node_id } else { given.node_id };
     if view.node(id).map_err(Stop::View)?.is_none_or(|node| node.retired) {
         return Stop::rejected(ErrorReason::ClusterState, "node_id", api::NODE_ID_NOT_MEMBER);
@@ -128,9 +128,9 @@ mod tests {
         register.run(checkpoint(7, 1, 1));
         #[rustfmt::skip]
         let cases = [
-            (STANDING - 1, (1, 5, 2, 1), "node_id"), (STANDING, (1, 5, 2, 2), "public_key"), (STANDING, (1, 5, 2, 1), ""),
-            (STANDING, (1, 4, 2, 1), "size"), (STANDING, (1, 5, 3, 1), "root"), (STANDING, (2, 4, 9, 2), ""),
-            (STANDING, (3, 9, 2, 1), "node_id"),
+            (VERSION_4 - 1, (1, 5, 2, 1), "node_id"), (VERSION_4, (1, 5, 2, 2), "public_key"), (VERSION_4, (1, 5, 2, 1), ""),
+            (VERSION_4, (1, 4, 2, 1), "size"), (VERSION_4, (1, 5, 3, 1), "root"), (VERSION_4, (2, 4, 9, 2), ""),
+            (VERSION_4, (3, 9, 2, 1), "node_id"),
         ];
         for (level, (signer_node_id, size, root, key), field) in cases {
             register.counters.level = level;

@@ -36,7 +36,7 @@ use super::links::{has_link, is_link, linked};
 use super::{Step, Stop, View, plates};
 use crate::credential::{has_ended, is_for_citizens, is_ruled_out, issued_after, may_be_citizen};
 use crate::fields::RESIDENCE_SINCE;
-use crate::level::{CHANGES, STANDING};
+use crate::level::{CHANGES, VERSION_4};
 use crate::policy::located;
 use crate::{date, facts};
 
@@ -66,7 +66,7 @@ pub(super) fn all<V: View>(people: &Drafts<'_, V>) -> Step<V> {
         {
             move_date(people, &draft.after, moved, &at(draft, RESIDENCE_SINCE))?;
         }
-        if people.stamp.counters.level >= STANDING {
+        if people.stamp.counters.level >= VERSION_4 {
             nationalities(draft)?;
             removed_nationality(people, draft)?;
             revival(people, draft)?;

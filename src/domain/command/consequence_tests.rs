@@ -28,7 +28,7 @@ use super::marriage_tests::{couple, dies, imported, lives, marries, marries_unre
 use super::model::Register;
 use super::people_tests::moves_to;
 use super::tests::{applied, import, patch, record, refused, update};
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 
 fn grounds() -> Option<Grounds> {
     Some(Grounds { reason: "a mistake".into(), legal_basis: "12/2026".into() })
@@ -51,7 +51,7 @@ fn warnings(r: &Register, write: Kind) -> Vec<Doubt> {
 
 fn before_version_4(r: &Register) -> Register {
     let mut earlier = r.clone();
-    earlier.counters.level = STANDING - 1;
+    earlier.counters.level = VERSION_4 - 1;
     earlier
 }
 
@@ -67,7 +67,7 @@ fn death_is_undone_by_a_correction_only_if_it_cannot_be_annulled() {
         applied(&run(&mut before_version_4(&r), write));
     }
     let mut r = couple();
-    r.counters.level = STANDING;
+    r.counters.level = VERSION_4;
     applied(&run(&mut r, dies(1, "2026-06-05")));
     r.history.clear();
     applied(&run(&mut r, revives()));

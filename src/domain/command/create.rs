@@ -15,7 +15,7 @@ use super::aliases::name_of;
 use super::drafts::Drafts;
 use super::identity::may_be_one;
 use super::{Step, Stop, View, protected_fields, revision_of};
-use crate::level::{CHANGES, STANDING};
+use crate::level::{CHANGES, VERSION_4};
 use crate::matching::VIETNAMESE;
 
 /// The maximum number of namesakes (same name and birth date) compared with a new person who has no personal id.
@@ -148,7 +148,7 @@ fn namesake<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<
 /// has no dates of moves and may omit the nationality VN, but it must still match the records that it created.
 fn as_imported<V: View>(people: &Drafts<'_, V>, existing: &Person, sent: &Person) -> Person {
     let mut stated = protected_fields::stated(existing);
-    if people.stamp.counters.level >= STANDING {
+    if people.stamp.counters.level >= VERSION_4 {
         if sent.nationalities.is_empty() && stated.nationalities == [VIETNAMESE] {
             stated.nationalities.clear();
         }

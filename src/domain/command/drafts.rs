@@ -21,7 +21,7 @@ use dancu_proto::store::PersonRow;
 
 use super::context::WriteContext;
 use super::{Alias, Step, Stop, View, next};
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 use crate::{editions, facts, validate};
 
 /// The records that a write examines or changes, by uid.
@@ -327,7 +327,7 @@ impl<'a, V: View> Drafts<'a, V> {
     /// Whether to raise a warning of cluster version 4 that depends on these fields, in addition to those that any rejection of the
     /// write depends on. A writer who may not see the warning could not confirm it.
     pub(super) fn may_warn(&self, fields: &[PersonField]) -> bool {
-        self.stamp.counters.level >= STANDING
+        self.stamp.counters.level >= VERSION_4
             && self.sees_warnings
             && self.stamp.origin.licence.may_read(fields, "").is_ok()
     }

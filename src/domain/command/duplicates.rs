@@ -26,7 +26,7 @@ use crate::command::Stop;
 use crate::consistency::duplicates::{
     Candidate, are_probable_duplicates, is_comparable, is_same_name, linked_mother,
 };
-use crate::level::{CHANGES, STANDING};
+use crate::level::{CHANGES, VERSION_4};
 
 /// Births that are at most this many months apart may be the same birth.
 const SAME_BIRTH_MONTHS: u32 = 7;
@@ -72,7 +72,7 @@ pub(super) fn find<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Opt
 /// is skipped if the writer may not read the compared fields.
 pub(super) fn find_probable<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Option<u64>> {
     let licence = people.stamp.origin.licence;
-    let applies = people.stamp.counters.level >= STANDING && !people.is_import && is_comparable(new);
+    let applies = people.stamp.counters.level >= VERSION_4 && !people.is_import && is_comparable(new);
     if !applies || licence.may_read(&COMPARED, "").is_err() {
         return Ok(None);
     }

@@ -19,7 +19,7 @@ use super::event_tests::{event, key, run};
 use super::model::Register;
 use super::tests::{applied, patch, record, refused, update};
 use super::*;
-use crate::level::{CHANGES, STANDING};
+use crate::level::{CHANGES, VERSION_4};
 
 pub(super) fn marries(one: u64, other: u64, on: &str) -> Kind {
     event(Life::Marriage(Marriage {
@@ -303,7 +303,7 @@ fn marriage_of_a_married_person_without_a_named_spouse_is_unusual() {
         assert_eq!(doubts(&mut r, context(), write.clone()), [Doubt::MarriedAlready]);
         assert_eq!(doubts(&mut r.clone(), confirming(&[Doubt::MarriedAlready]), write.clone()), NONE);
         applied(&run(&mut r.clone(), write.clone()));
-        r.counters.level = STANDING - 1;
+        r.counters.level = VERSION_4 - 1;
         assert_eq!(doubts(&mut r, context(), write), NONE);
     }
     // His record names her, so this is the marriage that her record means.
@@ -324,7 +324,7 @@ fn married_person_without_a_named_spouse_can_divorce() {
     for other in [1, 3] {
         assert_eq!(refused(&run(&mut r, divorces(1, other))), (EventConflict, "divorce.other"));
     }
-    r.counters.level = STANDING - 1;
+    r.counters.level = VERSION_4 - 1;
     assert_eq!(refused(&run(&mut r, divorces(1, 0))), (EventConflict, "divorce.one"));
 }
 
@@ -342,7 +342,7 @@ fn marriage_dated_inside_an_earlier_one_is_rejected() {
 
 #[test]
 fn marriage_dated_inside_an_earlier_one_is_unusual_without_facts() {
-    let couple = || Register { counters: Counters { level: STANDING, ..couple().counters }, ..couple() };
+    let couple = || Register { counters: Counters { level: VERSION_4, ..couple().counters }, ..couple() };
     let earlier = [Doubt::EarlierMarriage];
     // The date of a death is stored. Of a divorce, only the day on which it was recorded is.
     for (end, free) in [(dies(1, "2024-03-01"), "2024-03-01"), (divorces(1, 2), "2026-06-15")] {
@@ -352,7 +352,7 @@ fn marriage_dated_inside_an_earlier_one_is_unusual_without_facts() {
         for write in [marries(2, 3, "2022-11-02"), marries(3, 2, "2022"), marries(2, 3, "2019")] {
             assert_eq!(doubts(&mut r, context(), write.clone()), earlier);
             let mut old = r.clone();
-            old.counters.level = STANDING - 1;
+            old.counters.level = VERSION_4 - 1;
             assert_eq!(doubts(&mut old, context(), write), NONE);
         }
         assert_eq!(doubts(&mut r, context(), marries(2, 3, free)), NONE);
@@ -378,7 +378,7 @@ fn tomorrow_begins_at_midnight_in_viet_nam() {
         r.counters.time_ms += 16 * 3_600_000;
         assert_eq!(refused(&run(&mut r, write.clone())).0, ErrorReason::DateInvalid);
         let mut old = r.clone();
-        old.counters.level = STANDING - 1;
+        old.counters.level = VERSION_4 - 1;
         applied(&run(&mut old, write.clone()));
         r.counters.time_ms += 3_600_000;
         applied(&run(&mut r, write));

@@ -413,7 +413,7 @@ fn try_decide<V: View>(
 ) -> Step<V, Decision> {
     let is_known = |op: &&Op| match op {
         Op::LiftGuesses(_) | Op::ApplyPolicies(_) => counters.level > 0,
-        Op::CheckWrite(_) | Op::CountReads(_) => counters.level >= super::level::STANDING,
+        Op::CheckWrite(_) | Op::CountReads(_) => counters.level >= super::level::VERSION_4,
         Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_) => counters.level >= super::level::FACTS,
         _ => true,
     };

@@ -25,7 +25,7 @@ use super::marriage_tests::marries;
 use super::model::Register;
 use super::tests::{applied, create, import, patch, record, refused, update};
 use super::*;
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 use crate::{editions, matching};
 
 fn lan() -> Person {
@@ -47,7 +47,7 @@ fn numbered(serial: u32, person: Person) -> Person {
 /// A registry at the last cluster version before 4.
 fn before_upgrade() -> Register {
     let mut r = register([]);
-    r.counters.level = STANDING - 1;
+    r.counters.level = VERSION_4 - 1;
     r
 }
 
@@ -103,7 +103,7 @@ fn only_a_record_from_before_the_upgrade_is_vietnamese_by_default() {
     assert_eq!(is_vietnamese(&r, 1), Verdict::Match);
     let stateless = || create(numbered(3, national("XXA", lan())));
     assert_eq!(refused(&r.write(stateless())), (FieldInvalid, "person.nationalities[0]"));
-    r.counters.level = STANDING;
+    r.counters.level = VERSION_4;
     applied(&r.write(create(numbered(2, lan()))));
     applied(&r.write(stateless()));
     let verdicts = [1, 2, 3].map(|uid| is_vietnamese(&r, uid));
@@ -128,7 +128,7 @@ fn repeated_import_recognizes_its_people_after_the_upgrade() {
     for person in file.clone() {
         applied(&r.write(import(person)));
     }
-    r.counters.level = STANDING;
+    r.counters.level = VERSION_4;
     // The next version of a record stores the nationality.
     r.write(patch(Key::PersonUid(1), &["religion"], Person { religion: "01".into(), ..lan() }, 0));
     r.write(patch(Key::PersonUid(1), &["religion"], lan(), 0));
@@ -144,7 +144,7 @@ fn repeated_import_recognizes_its_people_after_the_upgrade() {
 fn meaningless_nationality_is_kept_but_cannot_be_added() {
     let mut r = before_upgrade();
     applied(&r.write(create(numbered(1, national("XX", lan())))));
-    r.counters.level = STANDING;
+    r.counters.level = VERSION_4;
     applied(&r.write(update(Key::PersonUid(1), numbered(1, national("XX FR", lan())), 0)));
     for code in ["XX", "ZZ", "QM", "AA"] {
         let outcome = r.write(create(numbered(2, national(code, lan()))));
@@ -178,7 +178,7 @@ fn permanent_move_stores_its_date() {
     let earlier = || moves_to("Số 2", Some("2026-01-31"));
     assert_eq!(doubts(&mut r, context(), earlier()), [Doubt::EarlierFact]);
     let mut without_facts = r.clone();
-    without_facts.counters.level = STANDING;
+    without_facts.counters.level = VERSION_4;
     let outcome = run_as(&mut without_facts, confirming(&[EventDate]), earlier());
     assert_eq!(refused(&outcome), (ErrorReason::EventConflict, "move.since"));
     applied(&run(&mut r, moves_to("Số 1", Some("2026-01-01"))));
@@ -352,7 +352,7 @@ fn newborn_lives_with_its_parents() {
     let adult = birth(person("Lê Văn Lớn", Male, "2008-06-01"), 1, 0);
     assert_eq!(doubts(&mut apart.clone(), context(), adult), [NoResidence]);
     let mut r = apart;
-    r.counters.level = STANDING - 1;
+    r.counters.level = VERSION_4 - 1;
     assert_eq!(notices(&run(&mut r, birth(baby(), 1, 0))), NONE);
     assert!(record(&r, 3).nationalities.is_empty() && record(&r, 3).permanent_residence.is_none());
 }
@@ -412,7 +412,7 @@ fn second_record_with_its_own_personal_id_is_a_probable_duplicate() {
     assert_eq!(notices(&first.clone().write(create(numbered(2, lan())))), NONE, "a mere namesake");
     assert_eq!(notices(&first.clone().write(import(with_cmnd(2)))), NONE);
     let mut r = first;
-    r.counters.level = STANDING - 1;
+    r.counters.level = VERSION_4 - 1;
     assert_eq!(notices(&r.write(create(with_cmnd(2)))), NONE);
 }
 

@@ -21,7 +21,7 @@ use super::context::CommandContext;
 use super::drafts::Drafts;
 use super::{Counters, Decision, Effect, Step, Stop, View, annul, checks, decision};
 use crate::feed::with_first_revision;
-use crate::level::{CHANGES, STANDING};
+use crate::level::{CHANGES, VERSION_4};
 use crate::policy::officers::DailyLimit;
 use crate::policy::{Licence, PolicyKey, budget, change, check};
 
@@ -85,7 +85,7 @@ fn replace<V: View>(
     let mut effects = Vec::new();
     for (key, mut row) in rows {
         if let Row::TokenKey(token_key) = &mut row
-            && at.counters.level >= STANDING
+            && at.counters.level >= VERSION_4
         {
             token_key.changed_at_ms = at.counters.time_ms;
         }
@@ -136,7 +136,7 @@ pub(super) fn grant<V: View>(at: &CommandContext<'_, V>, grant: &GrantConsent) -
     let stamp = at.write_context(0);
     let mut people = Drafts::new(at.view, &stamp);
     let person_uid = people.name(grant.key.as_ref(), "key", "key")?;
-    if at.counters.level >= STANDING {
+    if at.counters.level >= VERSION_4 {
         checks::alive(people.get(person_uid), "key")?;
         // A consent belongs to one record, and stays with it if a merge is annulled.
         if let Some(key) = &grant.key
@@ -209,7 +209,7 @@ pub(super) fn charge<V: View>(at: &CommandContext<'_, V>, charge: &ChargeGuesses
         let held = after.as_ref().or(row.as_ref());
         charged_for.budgets.push(held.map(|row| budget::left(row, most)).unwrap_or_default());
         if let Some(mut after) = after {
-            if at.counters.level >= STANDING {
+            if at.counters.level >= VERSION_4 {
                 budget::date_attempts(&mut after, row, &lifted, at.counters.time_ms);
             }
             effects.push(put_guesses(key, after));

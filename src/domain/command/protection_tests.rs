@@ -18,7 +18,7 @@ use super::reach_tests::{home, moves, register, send, stays_in};
 use super::tests::{applied, create, patch, record, refused, update};
 use super::*;
 use crate::access;
-use crate::level::{STANDING, needed};
+use crate::level::{VERSION_4, needed};
 use crate::protection::{Veil, WHEREABOUTS};
 
 const LAST_DAY: PartialDate = PartialDate { year: 2030, ..TODAY };
@@ -119,7 +119,7 @@ fn order_needs_a_decision_a_last_day_and_cluster_version_4() {
         assert_eq!(refused(&run(&mut r, Kind::SetProtection(set))), expected);
     }
     for write in [Write { write: Some(hide(2)) }, create(record(&r, 1))] {
-        assert_eq!(needed(&Command { op: Some(Op::Write(write)), ..Command::default() }), STANDING);
+        assert_eq!(needed(&Command { op: Some(Op::Write(write)), ..Command::default() }), VERSION_4);
     }
 }
 

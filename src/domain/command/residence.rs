@@ -34,7 +34,7 @@ use super::{Step, Stop, View, checks, legacy, stay};
 use crate::consistency::{exists_today, is_one_home, is_same_home};
 use crate::date::{day_in_viet_nam, day_of, surely_before};
 use crate::facts;
-use crate::level::{CHANGES, FACTS, STANDING};
+use crate::level::{CHANGES, FACTS, VERSION_4};
 
 const FILE: &str = "move.residence_file_no";
 const SINCE: &str = "move.since";
@@ -65,7 +65,7 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
     if change.to.as_ref().is_some_and(|to| !exists_today(to, &today)) {
         people.doubts.push((Doubt::FormerUnit, "move.to"));
     }
-    if counters.level >= STANDING
+    if counters.level >= VERSION_4
         && change.kind() != ResidenceKind::Permanent
         && let Some(to) = &change.to
     {
@@ -256,7 +256,7 @@ fn effective_date<V: View>(
     to: &Address,
 ) -> Result<Option<PartialDate>, Rejection> {
     let (counters, held) = (people.stamp.counters, before.permanent_residence_since);
-    if counters.level < STANDING {
+    if counters.level < VERSION_4 {
         return Ok(None);
     }
     let stays = before.permanent_residence.as_ref().is_some_and(|home| is_same_home(home, to));

@@ -7,7 +7,7 @@ use super::drafts::Drafts;
 use crate::consistency::{is_one_home, is_within_term, overlap};
 use crate::date::{day_of, surely_before};
 use crate::facts;
-use crate::level::{FACTS, STANDING};
+use crate::level::{FACTS, VERSION_4};
 
 /// Records a stay of a drafted person. Returns false if it has no end date or exceeds the legal maximum.
 pub(super) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Move) -> bool {
@@ -64,7 +64,9 @@ fn add_to(stays: &mut Vec<TemporaryResidence>, change: &Move, today: PartialDate
     let begins = since.into_iter().chain(ends).fold(today, later);
     let is_within = is_within_term(&begins, until.as_ref());
     match held {
-        Some(held) if level >= STANDING && is_another_period(held, &new) => *held = joined(held, new, &today),
+        Some(held) if level >= VERSION_4 && is_another_period(held, &new) => {
+            *held = joined(held, new, &today)
+        }
         Some(held) => *held = TemporaryResidence { since: new.since.or(held.since), ..new },
         None => stays.push(new),
     }

@@ -23,7 +23,7 @@ use dancu_proto::store::{Command, PersonRow, Sender};
 use super::context::Applied;
 use super::{Counters, Effect, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
-use crate::level::{FACTS, STANDING};
+use crate::level::{FACTS, VERSION_4};
 use crate::policy::Licence;
 use crate::protection::{Veil, ordered};
 use crate::{access, facts};
@@ -50,7 +50,7 @@ pub(super) struct Trail {
 impl Trail {
     /// Starts a record, if this cluster version records writes.
     pub(super) fn at(level: u32) -> Self {
-        Self { is_kept: level >= STANDING, has_actions: level >= FACTS, ..Self::default() }
+        Self { is_kept: level >= VERSION_4, has_actions: level >= FACTS, ..Self::default() }
     }
 
     /// Notes the permissions under which the writes are made.

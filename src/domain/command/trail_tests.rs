@@ -18,7 +18,7 @@ use super::model::Register;
 use super::random_events::NOW_MS;
 use super::tests::{create, import, patch};
 use super::*;
-use crate::level::{HIGHEST, STANDING};
+use crate::level::{HIGHEST, VERSION_4};
 
 const A: &str = "001090000001";
 const B: &str = "001090000002";
@@ -58,10 +58,10 @@ fn new_phone(uid: u64) -> Write {
 #[test]
 fn record_names_the_sender_and_the_fields_but_no_value() {
     let mut register = register();
-    register.counters.level = STANDING - 1;
+    register.counters.level = VERSION_4 - 1;
     let person = full_person();
     assert_eq!(recorded(&mut register, &command(Op::Write(create(person.clone())))), None);
-    register.counters.level = STANDING;
+    register.counters.level = VERSION_4;
     let sender = Sender { method: "m".into(), caller: "agency G01".into(), certificate: "0a1b".into() };
     let patching = Command { sender: Some(sender), ..command(Op::Write(new_phone(1))) };
     let record = recorded(&mut register, &patching).unwrap();

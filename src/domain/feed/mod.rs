@@ -41,7 +41,7 @@ pub use scope::Scope;
 use dancu_proto::registry::{ConsentRecord, Feed, RequestContext};
 use dancu_proto::store::PersonRow;
 
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 
 /// One person's new version.
 #[derive(Clone, Debug, PartialEq)]
@@ -71,7 +71,7 @@ pub fn with_first_revision(asked: &Feed, stored: Option<&Feed>, revision: u64, l
         Some(stored) if stored.first_revision != 0 && *stored == from(stored.first_revision) => {
             stored.clone()
         }
-        _ => from(if level >= STANDING { revision + 1 } else { 0 }),
+        _ => from(if level >= VERSION_4 { revision + 1 } else { 0 }),
     }
 }
 

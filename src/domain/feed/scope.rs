@@ -15,7 +15,7 @@ use super::consents::{consented, consented_since};
 use super::{PersonChange, Sight};
 use crate::access;
 use crate::fields::Fields;
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 use crate::policy::Licence;
 use crate::protection::Resend;
 
@@ -84,8 +84,8 @@ impl Scope {
             digest.update(self.licence.visible_papers().to_be_bytes());
         }
         // Version 4 gives earlier records the nationality VN without a change that a feed could send. See `editions`.
-        if self.fields.contains(&PersonField::Nationalities) && self.level >= STANDING {
-            digest.update(STANDING.to_be_bytes());
+        if self.fields.contains(&PersonField::Nationalities) && self.level >= VERSION_4 {
+            digest.update(VERSION_4.to_be_bytes());
         }
         // Unauthenticated consumers have always seen everything, and their cursors stay valid.
         if self.licence.sees_protected() && self.licence.agency().is_some() {

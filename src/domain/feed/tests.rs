@@ -268,7 +268,7 @@ fn feed_of_nationalities_starts_over_in_version_4() {
     let digests = |field: PersonField| {
         let feed = Feed { fields: vec![field.into()], ..feed(LegalBasis::Law) };
         let scope = Scope::new(feed, licence(&[], &[field]), NOW_MS).unwrap();
-        [STANDING - 1, STANDING].map(|level| scope.clone().at_level(level).digest())
+        [VERSION_4 - 1, VERSION_4].map(|level| scope.clone().at_level(level).digest())
     };
     let ([before, after], [one, other]) = (digests(PersonField::Nationalities), digests(PersonField::Gender));
     assert!(before != after && one == other);
@@ -295,9 +295,9 @@ fn feed_begins_when_its_definition_changes() {
     let stored = |first_revision| Feed { first_revision, ..asked.clone() };
     let first =
         |stored: Option<Feed>, level| with_first_revision(&asked, stored.as_ref(), 20, level).first_revision;
-    assert_eq!(first(None, STANDING), 21, "the request cannot choose it");
-    assert_eq!(first(Some(stored(5)), STANDING), 5);
-    assert_eq!(first(Some(Feed { fields: Vec::new(), ..stored(5) }), STANDING), 21);
-    assert_eq!(first(Some(stored(0)), STANDING), 21, "a feed from an earlier cluster version");
-    assert_eq!(first(None, STANDING - 1), 0);
+    assert_eq!(first(None, VERSION_4), 21, "the request cannot choose it");
+    assert_eq!(first(Some(stored(5)), VERSION_4), 5);
+    assert_eq!(first(Some(Feed { fields: Vec::new(), ..stored(5) }), VERSION_4), 21);
+    assert_eq!(first(Some(stored(0)), VERSION_4), 21, "a feed from an earlier cluster version");
+    assert_eq!(first(None, VERSION_4 - 1), 0);
 }

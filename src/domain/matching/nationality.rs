@@ -4,7 +4,7 @@ use dancu_messages::api;
 use dancu_proto::registry::claim::Value;
 
 use super::finding::{self, Comparison, Finding};
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 use crate::validate::is_nationality;
 
 /// The nationality of a citizen of Viet Nam.
@@ -22,12 +22,12 @@ pub fn is_without_country(code: &str) -> bool {
 /// Matches any of the person's nationalities. An undetermined nationality neither confirms nor refutes another claim.
 pub(super) fn compare(held: &[String], value: Option<&Value>, level: u32) -> Comparison {
     let claimed = finding::text(value)?;
-    if !is_nationality(&claimed, STANDING) {
+    if !is_nationality(&claimed, VERSION_4) {
         return Err(api::NATIONALITY_FORMAT.into());
     }
     Ok(match held {
         // From version 4 on, `editions` fills in VN for the records that meant it.
-        [] if level < STANDING => Finding::code(claimed == VIETNAMESE),
+        [] if level < VERSION_4 => Finding::code(claimed == VIETNAMESE),
         [] => Finding::NOT_AVAILABLE.with_note(api::NATIONALITY_NOT_RECORDED),
         [only] if only == UNDETERMINED_NATIONALITY && claimed != UNDETERMINED_NATIONALITY => {
             Finding::NOT_AVAILABLE.with_note(api::NATIONALITY_UNDETERMINED)

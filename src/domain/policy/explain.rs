@@ -21,8 +21,7 @@ pub fn explain(
     let absent = RequestContext::default();
     let context = request.context.as_ref().unwrap_or(&absent);
     let mut explanation = Explanation::default();
-    let Some(agency) =
-        explanation.check("agency", policies.licensed(agency_id), "licensed and not suspended")
+    let Some(agency) = explanation.check("agency", policies.licensed(agency_id), "known and not suspended")
     else {
         return explanation.into_response();
     };
@@ -124,7 +123,7 @@ impl Explanation {
             let (wanted, what) = (asked.weakest(), format!("{what} as {}", name(asked.weakest())));
             if wanted > MatchStrength::Canonical {
                 let passes = wanted <= weakest;
-                let because = if passes { PERMITTED } else { "no policy lets so weak a likeness count" };
+                let because = if passes { PERMITTED } else { "no policy accepts so weak a match" };
                 self.add_step(&what, passes, because);
                 if !passes && self.reason == ErrorReason::Unspecified {
                     self.reason = ErrorReason::AttributeNotPermitted;

@@ -56,7 +56,7 @@
 //!   revisions would reveal a single late registration.
 //!
 //! One risk remains. If only one record changed between two monthly counts, their difference reveals the change. Normally, more
-//! than one record changes in a month. `docs/access-control.md` documents this limit.
+//! than one record changes in a month. `docs/reference/disclosure.md` documents this limit.
 //!
 //! | file | contents |
 //! |---|---|

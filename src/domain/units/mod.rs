@@ -86,7 +86,8 @@ pub use address::{ADDRESS_FIELDS, Coverage, addresses, covers, in_edition};
 pub use communes::{commune, communes_of, has_moved, units_in};
 pub use former::covers_former;
 pub use named::{Named, Written, addressed, named, resembling, without};
-pub use names::{bearing, is_called};
+// `bearing` is the released name.
+pub use names::{all_named, all_named as bearing, is_called};
 use table::TABLE;
 pub use territory::Territory;
 

@@ -15,7 +15,7 @@
 use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
 
 use super::Unit;
-use super::names::{KINDS, bearing, begins, called, contains, is_called, kind_of, nearest, only, province};
+use super::names::{KINDS, all_named, begins, called, contains, is_called, kind_of, nearest, only, province};
 use crate::text;
 
 /// The maximum number of words in a province's name.
@@ -94,7 +94,7 @@ pub fn addressed(text: &str, edition: UnitEdition) -> Result<Named, Vec<&'static
     let name = name.rsplit(',').next().unwrap_or_default().trim();
     let editions = [V34, V63].into_iter().filter(|known| edition == Unspecified || edition == *known);
     let mut several = editions.map(|edition| {
-        let mut units = bearing(name, edition);
+        let mut units = all_named(name, edition);
         units.retain(|unit| province.is_none_or(|province| contains(province, unit)));
         units
     });

@@ -77,7 +77,7 @@ pub fn province(name: &str, edition: UnitEdition) -> Option<&'static Unit> {
 }
 
 /// The units of an edition with this name, with or without its kind.
-pub fn bearing(name: &str, edition: UnitEdition) -> Vec<&'static Unit> {
+pub fn all_named(name: &str, edition: UnitEdition) -> Vec<&'static Unit> {
     let found = called(name, |unit| unit.edition == edition);
     found.into_iter().filter(|(_, same_kind)| *same_kind).map(|(unit, _)| unit).collect()
 }

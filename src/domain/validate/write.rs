@@ -24,7 +24,7 @@ use super::{
 };
 use crate::command::patch::is_path;
 use crate::fields::RESIDENCE_SINCE;
-use crate::level::{FACTS, HIGHEST, STANDING};
+use crate::level::{FACTS, HIGHEST, VERSION_4};
 use crate::text;
 
 /// A complete write of any kind.
@@ -162,7 +162,7 @@ fn mask_in(paths: &[String], level: u32) -> Checked {
         return refuse(api::MASK_EMPTY.into());
     }
     for (i, path) in paths.iter().enumerate() {
-        if !is_path(path) || (path == RESIDENCE_SINCE && level < STANDING) {
+        if !is_path(path) || (path == RESIDENCE_SINCE && level < VERSION_4) {
             return refuse(api::MaskUnknownPath { index: i }.into());
         }
         if paths[..i].contains(path) {

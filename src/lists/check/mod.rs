@@ -125,12 +125,12 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let loss = check.format.loss(format);
     output.remark(format_args!("{}\n", section::text(check.describe(|why| why))))?;
     let (bar, mut asked) = (progress_bar(length), 0);
-    let told = |progress: Progress| {
+    let on_progress = |progress: Progress| {
         bar.set_position(progress.position);
         bar.set_message(localize(m::CheckProgress { people: grouped(progress.rows) }));
         asked = progress.rows;
     };
-    let ending = check.run(keep_going, told).await;
+    let ending = check.run(keep_going, on_progress).await;
     bar.finish_and_clear();
     let summary = match ending.map_err(|failure| with_resume_hint(failure, asked))? {
         Ending::Done(summary) => summary,
@@ -217,7 +217,11 @@ impl Check {
     ///
     /// # Errors
     /// See [`Failure`]. After a failure, a new check of the same list resumes this one.
-    pub async fn run(mut self, keep_going: bool, mut told: impl FnMut(Progress)) -> Result<Ending, Failure> {
+    pub async fn run(
+        mut self,
+        keep_going: bool,
+        mut on_progress: impl FnMut(Progress),
+    ) -> Result<Ending, Failure> {
         let (mut summary, mut guard) = (Summary::default(), Guard::default());
         let mut journal = Journal::open(&self.copy, &self.journal_name()?, |finding| {
             summary.add(finding);
@@ -232,7 +236,7 @@ impl Check {
         let (mut batches, most) =
             (FuturesOrdered::new(), (MAX_SUBJECTS / people).max(guard::MIN_ROWS) as u64);
         loop {
-            told(Progress { position: source.position(), rows: summary.rows() });
+            on_progress(Progress { position: source.position(), rows: summary.rows() });
             // The first batches are small and follow each other, so that a damaged list is noticed after a few rows.
             let is_starting = sent < MAX_SUBJECTS as u64;
             let alarm = guard.alarm().filter(|_| !keep_going);

@@ -27,12 +27,12 @@ use tonic::Code;
 
 use crate::m;
 
-/// Which value wins if the register and the file differ.
+/// Which value wins if the registry and the file differ.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 pub enum Policy {
-    /// The register's: people with differences are listed, and stay unchanged
+    /// The registry's: people with differences are listed, and stay unchanged
     Keep,
-    /// The register's, if it has a value: the file only fills empty fields
+    /// The registry's, if it has a value: the file only fills empty fields
     Fill,
     /// The file's, for every value that it has; other fields stay
     Replace,

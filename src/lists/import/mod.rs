@@ -170,7 +170,7 @@ pub struct Job {
     /// text or an Excel workbook; - for standard input
     pub file: PathBuf,
     /// The file is a table; this TOML file maps its columns to fields. See the example at the end of --help. `dancu
-    /// import --check FILE` generates one from the titles of the columns
+    /// import --check FILE` generates one from the column headers
     #[arg(long)]
     pub mapping: Option<PathBuf>,
     /// People in a chunk

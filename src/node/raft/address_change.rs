@@ -38,7 +38,7 @@ async fn verify_address(replica: &Replica, node: &Member, address: &str) -> Resu
     let state = |what: String| Error::ClusterState(what);
     let answer = adopt(replica.calls.me(), to, "").await;
     let answer = answer.map_err(|status| {
-        state(format!("{} does not answer at {address}: {}", node.name, status.message()))
+        state(format!("{} does not respond at {address}: {}", node.name, status.message()))
     })?;
     let found = answer.member.unwrap_or_default();
     if answer.cluster_id == replica.identity.cluster_id && found.node_id == node.node_id {
@@ -98,7 +98,7 @@ impl Replica {
                 if verify_address(&replica, &known, &known.peer_address).await.is_ok() {
                     tracing::debug!(
                         node_id = from,
-                        "a member announces another address but answers at the known one"
+                        "a member announces another address but responds at the known one"
                     );
                     return;
                 }
@@ -140,13 +140,13 @@ impl Replica {
 /// Asks each of these addresses which node it is, and starts using the address if the node belongs to this cluster.
 pub async fn find(replica: &Replica, known_peers: &[String]) {
     let asked = known_peers.iter().map(|address| async move {
-        let Ok(answer) = adopt(replica.calls.me(), To::stranger(address), "").await else { return };
+        let Ok(answer) = adopt(replica.calls.me(), To::unknown(address), "").await else { return };
         let found = answer.member.unwrap_or_default();
         if answer.cluster_id != replica.identity.cluster_id || found.node_id == replica.identity.node_id {
             return;
         }
         if replica.calls.me().addresses.find(found.node_id, address) {
-            tracing::info!("{} was found at {address}, which known_peers names", found.name);
+            tracing::info!("{} was found at {address}, which is in known_peers", found.name);
         }
     });
     join_all(asked).await;

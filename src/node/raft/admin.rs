@@ -47,7 +47,7 @@ fn state(what: impl Into<String>) -> Error {
 
 fn membership_error(error: &RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> Error {
     match error.forward_to_leader() {
-        Some(_) => Error::NotReady("this node does not lead".to_owned()),
+        Some(_) => Error::NotReady("this node is not the leader".to_owned()),
         None => state(format!("the membership was not changed: {error}")),
     }
 }
@@ -58,10 +58,10 @@ async fn ask(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Err
     let answer = adopt(me, to, cluster_id).await;
     answer.map_err(|status| match status.code() {
         tonic::Code::AlreadyExists => state(format!(
-            "the node at {address} did not accept its id. If another request ran at the same time, repeat this one. It says: {}",
+            "the node at {address} did not accept its id. If another request ran at the same time, retry this one. It says: {}",
             status.message()
         )),
-        _ => state(format!("the node at {address} did not answer: {}", status.message())),
+        _ => state(format!("the node at {address} did not respond: {}", status.message())),
     })
 }
 
@@ -161,7 +161,7 @@ impl Replica {
         let me = self.calls.me();
         // Taken before the node is asked, so that the second of two identical requests sees the result of the first.
         let one_at_a_time = self.locks.adding.lock().await;
-        let answer = ask(me, To::stranger(address), "").await?;
+        let answer = ask(me, To::unknown(address), "").await?;
         let mut member = described(&answer, address)?;
         let known = leader::member(&self.raft, member.node_id);
         if let Some(known) = known.filter(|_| answer.cluster_id == self.identity.cluster_id) {
@@ -186,7 +186,7 @@ impl Replica {
             return Err(state(format!("{} belongs to another cluster, {}", member.name, answer.cluster_id)));
         } else if self.retired(member.node_id)? {
             return Err(state(format!(
-                "{} was removed as node {}, and ids are never reused: stop it, empty its data folder, add it again",
+                "{} was removed as node {}, and ids are never reused: stop it, empty its data directory, add it again",
                 member.name, member.node_id
             )));
         }
@@ -209,7 +209,7 @@ impl Replica {
         match self.state.live_node_named(name)? {
             Some(id) if leader::member(&self.raft, id).is_none() => self.retire(id).await,
             Some(id) => Err(state(format!(
-                "the node at {address} is called {name} and has an empty data directory, but node {id} has this name. If that node \
+                "the node at {address} is named {name} and has an empty data directory, but node {id} has this name. If that node \
                  lost its disk, run `dancu cluster remove {name}` and add it again. Otherwise, choose another name"
             ))),
             None => Ok(()),
@@ -345,7 +345,7 @@ impl Replica {
                 "{} lacks {entries} entries: retry when `dancu cluster status` shows less than {MAX_LAG}",
                 member.name
             ))),
-            None => Err(state(format!("{} has not answered this leader yet: retry", member.name))),
+            None => Err(state(format!("{} has not responded to this leader yet: retry", member.name))),
         }
     }
 
@@ -362,11 +362,11 @@ impl Replica {
             voters.iter().filter(answers).count() > voters.len() / 2
         };
         let wait = self.raft.wait(Some(CATCH_UP_TIMEOUT));
-        let answered = wait.metrics(enough, "answers of the future voters").await;
+        let answered = wait.metrics(enough, "responses of the future voters").await;
         answered.map(drop).map_err(|_| {
             state(format!(
-                "{what}: no majority of the {} future voters answers and has the whole log. Bring the others back, or let them catch up; \
-                 `dancu cluster status` shows them",
+                "{what}: no majority of the {} future voters responds and has the whole log. Bring the others back, or let them \
+                 catch up; `dancu cluster status` shows them",
                 voters.len()
             ))
         })

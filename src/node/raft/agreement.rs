@@ -130,8 +130,8 @@ impl Agreement {
                 comparisons.nodes.iter().filter(|(_, it)| it.mismatch.is_some()).map(|(id, _)| *id),
             );
             self.0.fault.declare(format!(
-                "its state differs from that of a majority ({others}), so its answers cannot be trusted. Nothing on the other nodes is \
-                 affected. Remove this node from the cluster, empty its folder and add it again."
+                "its state differs from that of a majority ({others}), so its responses cannot be trusted. Nothing on the other \
+                 nodes is affected. Remove this node from the cluster, empty its data directory and add it again."
             ));
         }
         comparisons.verdict(with, &voters, self.0.me)
@@ -152,8 +152,9 @@ impl Agreement {
         if self.0.comparisons.lock().refused.replace(index) != Some(index) {
             tracing::error!(
                 entry = index,
-                "a record differs between the leader and this node, which does not acknowledge its change. A majority of the voters decides \
-                 which one is wrong: start the voters that are down, and empty no folder before that"
+                "a record differs between the leader and this node, which does not acknowledge its change. A majority of the \
+                 voters decides which one is wrong: start the voters that are down, and do not empty any data directory before \
+                 that"
             );
         }
     }
@@ -210,9 +211,10 @@ fn describe(raft: &Raft, comparisons: &Comparisons, differing: &BTreeSet<u64>) -
         others => others,
     };
     format!(
-        "the state of this node differs from that of {}, and no majority shows which one is right{with_it}. Until then nothing is written, \
-         and only BOUNDED_STALE reads are answered; nothing acknowledged is lost. Start {others}: a majority decides by itself. Empty no \
-         folder before that. If no other voter can return, see `Two nodes differ` in the operators' manual",
+        "the state of this node differs from that of {}, and no majority shows which one is right{with_it}. Until then nothing is \
+         written, and only BOUNDED_STALE reads are served; nothing acknowledged is lost. Start {others}: a majority decides \
+         automatically. Do not empty any data directory before that. If no other voter can return, see `Two nodes differ` in \
+         docs/troubleshooting.md",
         names(raft, differing.iter().copied())
     )
 }

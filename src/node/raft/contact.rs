@@ -117,7 +117,7 @@ async fn announce(replica: &Replica, members: Vec<Member>) -> Vec<AnnounceRespon
     let asked = members.into_iter().map(|member| async move {
         let answer = replica.calls.announce(&member, replica.member.clone()).await;
         if let Err(status) = &answer {
-            tracing::debug!(node_id = member.node_id, code = ?status.code(), "a member did not answer");
+            tracing::debug!(node_id = member.node_id, code = ?status.code(), "a member did not respond");
         }
         answer
     });

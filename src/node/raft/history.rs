@@ -19,9 +19,9 @@ use super::types::TypeConfig;
 use super::{convert, leader};
 
 /// The fault that is declared when the applied entries contradict the leader's log.
-const CONTRADICTED: &str = "the leader's log contradicts what this node has applied: their histories differ. This \
-    node may have acknowledged writes that the others lost, so keep a copy of its data folder. Then remove this node from the \
-    cluster, empty its folder and add it again.";
+const CONTRADICTED: &str = "the leader's log contradicts what this node has applied: their histories differ. This node may have \
+    acknowledged writes that the others lost, so keep a copy of its data directory. Then remove this node from the cluster, empty \
+    its data directory and add it again.";
 
 /// True if the entry `stated` in a leader's log proves that this log does not contain `applied`. Terms never decrease along a
 /// log, and neither do leader ids within a term (openraft allows several successive leaders in one term).

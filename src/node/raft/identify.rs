@@ -6,7 +6,7 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use dancu_domain::level::STANDING;
+use dancu_domain::level::VERSION_4;
 use dancu_proto::cluster::Member;
 use dancu_proto::peer::{IdentifyRequest, IdentifyResponse, Remembered};
 use dancu_proto::store::{LogId, Vote};
@@ -36,10 +36,10 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 const PROBLEM_BYTES: usize = 1000;
 
 /// The fault that is declared when the data directory is an old copy, or a clone whose original is still running.
-const OUTDATED: &str = "its data folder is an outdated copy: it was restored from an image, or copied while the original continued. \
-    Writes and votes that this node acknowledged since may be missing there, so it takes no part. Nothing on the other nodes is \
-    affected. If the original still runs, delete this copy. Otherwise remove this node from the cluster, empty its folder and \
-    add it again.";
+const OUTDATED: &str = "its data directory is an outdated copy: it was restored from an image, or copied while the original \
+    continued. Writes and votes that this node acknowledged since may be missing there, so it does not participate. Nothing on \
+    the other nodes is affected. If the original still runs, delete this copy. Otherwise remove this node from the cluster, empty \
+    its data directory and add it again.";
 
 /// Starts the periodic exchanges. They end with the replica.
 pub fn start(replica: &Arc<Replica>) {
@@ -169,7 +169,7 @@ impl Replica {
         }
         // A clone of the member may have another configuration.
         if self.incarnations.is_known_process(from, claimed.caller)
-            && self.state.level() >= STANDING
+            && self.state.level() >= VERSION_4
             && let Err(error) = self.incarnations.record_backup(from, request.writes_backup).await
         {
             self.fault.declare(error.to_string());
@@ -220,7 +220,7 @@ impl Replica {
             return Ok(());
         }
         Err(Status::unavailable(format!(
-            "the caller is not the process that answers at the address of node {from}, or cannot reach this node at its own address"
+            "the caller is not the process that responds at the address of node {from}, or cannot reach this node at its own address"
         )))
     }
 
@@ -255,7 +255,7 @@ impl Replica {
         if problem == OUTDATED
             && let Err(error) = self.incarnations.mark_outdated(OUTDATED.to_owned()).await
         {
-            tracing::error!(%error, "the data folder could not be marked as outdated: do not start this node on it again");
+            tracing::error!(%error, "the data directory could not be marked as outdated: do not start this node on it again");
         }
         let reports = leader::others(&self.raft).map(|(member, _)| {
             let request = IdentifyRequest { problem: problem.clone(), ..IdentifyRequest::default() };

@@ -181,7 +181,7 @@ impl Confirmations {
             let answered = match asked {
                 Ok(Ok(answered)) => Some(answered),
                 Ok(Err(status)) => {
-                    tracing::debug!(voter, code = ?status.code(), "a voter did not answer for a read");
+                    tracing::debug!(voter, code = ?status.code(), "a voter did not respond to a ReadIndex request");
                     None
                 }
                 Err(_) => None,

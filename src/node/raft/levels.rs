@@ -128,7 +128,7 @@ async fn raise_when_ready(replica: Weak<Replica>, look: Duration) {
             && offered_for >= replica.levels.after
             && let Err(error) = replica.propose_level(level).await
         {
-            tracing::debug!(?error, "the level was not raised: it will be tried again");
+            tracing::debug!(?error, "the cluster version was not raised; it will be retried");
         }
     }
 }
@@ -173,7 +173,7 @@ impl Replica {
         tracing::info!(
             level,
             added,
-            "the level of the cluster has risen: versions that do not support it can no longer take part"
+            "the cluster version has been raised: releases that do not support it can no longer participate"
         );
         Ok(())
     }
@@ -188,7 +188,7 @@ impl Replica {
         let asked = leader::others(&self.raft).map(|(member, _)| async move {
             match self.calls.hold_level(&member, false).await {
                 Ok(highest) => self.calls.offers.record(member.node_id, highest),
-                Err(status) => tracing::debug!(node_id = member.node_id, %status, "a member could not end its hold on the level"),
+                Err(status) => tracing::debug!(node_id = member.node_id, %status, "a member could not release its hold on the cluster version"),
             }
         });
         join_all(asked).await;
@@ -201,14 +201,14 @@ impl Replica {
             let keeping = leader::members(&self.raft).into_iter().filter(keeps);
             let names: Vec<String> = keeping.map(|(member, _)| member.name).collect();
             return Err(Error::ClusterState(format!(
-                "the level stays {level}: {} must run this version and answer; `dancu cluster upgrade` says more",
+                "the cluster version stays {level}: {} must run this release and respond; `dancu cluster upgrade` says more",
                 names.join(", ")
             )));
         };
         match self.propose_level(next).await {
             Ok(()) => Ok(next),
-            Err(ProposeError::NotLeader(_)) => Err(Error::NotReady("this node does not lead".to_owned())),
-            Err(error) => Err(Error::NoQuorum(format!("the level may still rise: {error:?}"))),
+            Err(ProposeError::NotLeader(_)) => Err(Error::NotReady("this node is not the leader".to_owned())),
+            Err(error) => Err(Error::NoQuorum(format!("the cluster version may still be raised: {error:?}"))),
         }
     }
 
@@ -250,8 +250,8 @@ impl Replica {
             return Ok(());
         }
         Err(Error::ClusterState(format!(
-            "{name} runs a version that supports the levels {lowest} to {highest}, and this cluster is at level {level}. Install the \
-             version of the other nodes on it"
+            "{name} runs a release that supports the cluster versions {lowest} to {highest}, and this cluster is at version \
+             {level}. Install the release of the other nodes on it"
         )))
     }
 
@@ -272,8 +272,8 @@ impl Replica {
             return Ok(());
         }
         Err(Error::ClusterState(format!(
-            "this needs level {needed} of the cluster, which is at level {}: some nodes run an earlier version that does not know it. \
-             Nothing was changed; `dancu cluster upgrade` shows what is missing",
+            "this needs cluster version {needed}, but the cluster is at version {}: some nodes run an earlier release that does \
+             not support it. Nothing was changed; `dancu cluster upgrade` shows what is missing",
             self.state.level()
         )))
     }

@@ -189,13 +189,13 @@ impl Node {
     }
 
     async fn start_replica(&self, identity: Identity) -> Result<(), StartError> {
-        tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id, "taking part in the cluster");
+        tracing::info!(cluster_id = %identity.cluster_id, node_id = identity.node_id, "participating in the cluster");
         self.identity.get_or_init(|| identity.clone());
         let member = Member { node_id: identity.node_id, ..self.member.clone() };
         let replica =
             Replica::open(&self.config, identity, member, self.metrics.clone(), self.tls.clone()).await?;
         self.watch_keys(&replica);
-        let twice = |_| StartError::Replica("this node already takes part in a cluster".to_owned());
+        let twice = |_| StartError::Replica("this node is already a member of a cluster".to_owned());
         self.replica.set(replica).map_err(twice)
     }
 
@@ -230,7 +230,7 @@ impl Node {
             }
             Some(known) => {
                 return Err(Error::ClusterState(format!(
-                    "{} is already node {} of cluster {}; to use it elsewhere, stop it and give it an empty data folder",
+                    "{} is already node {} of cluster {}; to use it elsewhere, stop it and give it an empty data directory",
                     known.name, known.node_id, known.cluster_id
                 )));
             }

@@ -45,8 +45,8 @@ impl StateObserver for Observer {
         if self.0.decisions_differ_total.inc() == 0 {
             tracing::error!(
                 entry = index,
-                "the leader decided a log entry on another state than this node's, or differently by the same rules: the state of one of \
-                 them is wrong, or dancu has a bug. `dancu cluster status` shows which node leaves service"
+                "the leader evaluated a log entry on a different state than this node's, or differently by the same rules: the \
+                 state of one of them is wrong, or dancu has a bug. `dancu cluster status` shows which node stops serving"
             );
         }
     }

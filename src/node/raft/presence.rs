@@ -54,10 +54,10 @@ impl Presence {
             let (name, address) = (node.name, node.peer_address);
             match change {
                 Change::Gone => tracing::warn!(
-                    "node {id} {name} at {address} has not answered for {} s; `dancu cluster status` says why",
+                    "node {id} {name} at {address} has not responded for {} s; `dancu cluster status` says why",
                     SILENT.as_secs()
                 ),
-                Change::Back(after) => tracing::info!("node {id} {name} answers again, after {after:.0?}"),
+                Change::Back(after) => tracing::info!("node {id} {name} responds again, after {after:.0?}"),
             }
         }
     }

@@ -200,6 +200,6 @@ impl Replica {
 
 /// The error for a read that needs a quorum and did not reach one.
 pub(super) fn unconfirmed() -> Error {
-    let hint = "no leader confirmed this node's state in time; use BOUNDED_STALE for an older answer that states its age";
+    let hint = "no leader confirmed this node's state in time; use BOUNDED_STALE for an older response that states its age";
     Error::NoQuorum(hint.to_owned())
 }

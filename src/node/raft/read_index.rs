@@ -71,8 +71,8 @@ impl Context {
     /// Makes this node stop serving because its state has diverged.
     pub(super) fn declare_diverged(&self) {
         self.fault.declare(
-            "its state differs from the leader's, so its answers cannot be trusted. Nothing on the other \
-             nodes is affected. Remove this node from the cluster, empty its folder and add it again.",
+            "its state differs from the leader's, so its responses cannot be trusted. Nothing on the other nodes is affected. \
+             Remove this node from the cluster, empty its data directory and add it again.",
         );
     }
 

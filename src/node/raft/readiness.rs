@@ -61,7 +61,7 @@ impl Node {
         match age {
             Some(age) if age <= grace => Ok(()),
             _ => Err(format!(
-                "no leader has confirmed this node for {} s: it answers only BOUNDED_STALE reads",
+                "no leader has confirmed this node for {} s: it serves only BOUNDED_STALE reads",
                 grace.as_secs()
             )),
         }
@@ -129,7 +129,7 @@ impl Node {
         }
         if self.metrics().audit_closed.get() != 0 {
             return Err(
-                "this node cannot write its audit log, so it answers no reads: see the node's log".to_owned()
+                "this node cannot write its audit log, so it serves no reads: see the node's log".to_owned()
             );
         }
         if let Some(why) = replica.stalls.of_audit() {

@@ -369,7 +369,7 @@ impl Replica {
             let _stage = trace::enter(Stage::Forwarding);
             // The call's own timeout fires slightly after `deadline`, too late to tell the client what it means for the write.
             let forwarded = self.forward(&member, command, deadline);
-            let late = || ProposeError::Unknown("the leader did not answer in time".to_owned());
+            let late = || ProposeError::Unknown("the leader did not respond in time".to_owned());
             tokio::time::timeout_at(deadline, forwarded).await.unwrap_or_else(|_| Err(late()))
         };
         // A deposed leader may never respond, so give up and retry with its successor.

@@ -92,7 +92,7 @@ const CAUSES: [Described; 6] = [
     (
         StallCause::Leader,
         "leader",
-        "no leader answers this node, so writes sent to it fail. Check the network to the central nodes",
+        "no leader responds to this node, so writes sent to it fail. Check the network to the central nodes",
     ),
     (
         StallCause::Inbound,

@@ -160,7 +160,7 @@ fn as_member(answer: NodeStatus, member: Member, voter: bool) -> NodeStatus {
         return answer;
     }
     let problem = format!(
-        "it lost its folder and waits for a cluster: remove node {}, then add the node that waits at {}",
+        "it lost its data directory and waits for a cluster: remove node {}, then add the node that waits at {}",
         member.node_id, member.peer_address
     );
     NodeStatus { state: answer.state, ..unreachable(member, voter, problem) }

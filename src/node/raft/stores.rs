@@ -155,7 +155,7 @@ fn check_consistent(dir: &Path, log: &LogStore, state: &StateStore) -> Result<()
     } else {
         return Ok(());
     };
-    let what = format!("the data folder {}", dir.display());
+    let what = format!("the data directory {}", dir.display());
     Err(StorageError::corrupt(what, format!("parts of it are missing: {detail}")))
 }
 

@@ -255,8 +255,8 @@ async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, dir: PathBuf) 
             tracing::warn!(
                 node,
                 room_mb = room >> 20,
-                "a node is so far behind that the log entries it needs are purged: it gets another snapshot. A faster line, or more \
-                 room by raft.catch_up_mb, lets it catch up"
+                "a node is so far behind that the log entries it needs are purged: it gets another snapshot. A faster link, or a \
+                 higher raft.catch_up_mb, lets it catch up"
             );
             replica.metrics.left_behind_total.inc();
             replica.catching_up.abort_transfer(node);

@@ -65,7 +65,7 @@ impl Connections {
                     // The client disconnected before the accept.
                     Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => None,
                     Err(error) => {
-                        tracing::warn!(%error, "a connection could not be accepted: trying again");
+                        tracing::warn!(%error, "a connection could not be accepted: retrying");
                         sleep(ACCEPT_BACKOFF).await;
                         None
                     }
@@ -115,10 +115,13 @@ impl<I> Client<I> {
             if !self.unread.next_period() {
                 self.metrics.unread_total.inc();
                 tracing::info!(
-                    "closed the connection of a client that left an answer unread for {:?}",
+                    "closed the connection of a client that left a response unread for {:?}",
                     self.max_unread
                 );
-                return Err(io::Error::new(io::ErrorKind::TimedOut, "the client leaves its answers unread"));
+                return Err(io::Error::new(
+                    io::ErrorKind::TimedOut,
+                    "the client does not read its responses",
+                ));
             }
         }
         Ok(())

@@ -157,7 +157,7 @@ impl Shared {
                 answer.map(|answer| (answer, Some(position)))
             }
             Err(error) => {
-                tracing::debug!(%error, "an answer was withheld");
+                tracing::debug!(%error, "a response was withheld");
                 self.node.replica()?.check_not_draining()?;
                 Err(status::audit_unavailable())
             }

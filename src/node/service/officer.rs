@@ -63,8 +63,8 @@ impl Shared {
             return Err(reject(ErrorReason::AgencyMismatch, "context.officer_id", detail).into());
         }
         let current = self.node.replica()?.state.level();
-        if current < level::STANDING {
-            let detail = api::OfficerNeedsClusterVersion { needed: level::STANDING, current };
+        if current < level::VERSION_4 {
+            let detail = api::OfficerNeedsClusterVersion { needed: level::VERSION_4, current };
             return Err(reject(ErrorReason::ClusterState, "", detail).into());
         }
         Ok(())

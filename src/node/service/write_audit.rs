@@ -14,7 +14,7 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use dancu_domain::level::STANDING;
+use dancu_domain::level::VERSION_4;
 use dancu_domain::policy::needs_of;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
@@ -209,7 +209,7 @@ impl Shared {
 
     /// True if the cluster version records applied writes.
     fn has_write_log(&self) -> bool {
-        self.node.replica().is_ok_and(|replica| replica.state.level() >= STANDING)
+        self.node.replica().is_ok_and(|replica| replica.state.level() >= VERSION_4)
     }
 
     /// Audits a write that comes through a gateway if there is no write log, because the history of a record names only the agency.

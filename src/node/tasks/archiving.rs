@@ -158,7 +158,8 @@ impl Archiving {
         let age = progress.fresh_at.elapsed();
         let problem = if progress.problem.is_empty() && age > self.late_after() {
             format!(
-                "the backup lacks the last {} s: its location is slow or does not answer, or no majority of the voters confirms this node",
+                "the backup lacks the last {} s: its location is slow or does not respond, or no majority of the voters confirms \
+                 this node",
                 age.as_secs()
             )
         } else {
@@ -182,7 +183,7 @@ impl Archiving {
         if now <= *fresh_at + self.late_after() {
             return String::new();
         }
-        let why = if problem.is_empty() { "its location is slow or does not answer" } else { problem };
+        let why = if problem.is_empty() { "its location is slow or does not respond" } else { problem };
         format!("the backup lacks the newest records of the audit trail: {why}")
     }
 

@@ -128,7 +128,7 @@ pub(super) async fn commit(
 fn closed(replica: &Replica, audit: &Audit, error: &AuditError) -> Error {
     if audit.closed().is_some() {
         replica.metrics.audit_closed.set(1);
-        tracing::error!(%error, "this node no longer answers lookups");
+        tracing::error!(%error, "this node no longer serves reads");
     }
     Error::Fault(error.to_string())
 }
@@ -213,7 +213,7 @@ impl Node {
             let members = leader::members(&replica.raft).into_iter().filter(|(_, voter)| *voter);
             let names: Vec<String> = members.map(|(member, _)| member.name).collect();
             let names = names.join(", ");
-            return Err(Error::ClusterState(format!("this node has only its own log: ask one of {names}")));
+            return Err(Error::ClusterState(format!("this node has only its own log: query one of {names}")));
         }
         Ok((replica, audit))
     }

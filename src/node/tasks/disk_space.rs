@@ -95,10 +95,10 @@ fn log_room(disk_usage: &DiskUsage, low_percent: u32) {
             data_mib,
             free_mib,
             disk_mib,
-            "less than {low_percent} % of the disk is free: a node with a full disk leaves service. Free some space, or add a larger disk"
+            "less than {low_percent} % of the disk is free: a node with a full disk stops serving. Free some space, or add a larger disk"
         );
     } else {
-        tracing::info!(data_mib, free_mib, disk_mib, "free space on the disk of the data folder");
+        tracing::info!(data_mib, free_mib, disk_mib, "free space on the disk of the data directory");
     }
 }
 

@@ -240,7 +240,7 @@ impl Replica {
         };
         Err(Error::ClusterState(format!(
             "{name} was not removed, because its audit log cannot be drained ({why}). The audit trail would lose {lost} known \
-             records, and those of all reads that it has answered since the voters last reached it. Bring it back and retry, or \
+             records, and those of all reads that it has served since the voters last reached it. Bring it back and retry, or \
              accept the loss with --force"
         )))
     }

@@ -152,8 +152,8 @@ impl Replica {
             }
         }
         let reason = format!(
-            "its cluster has ended: a majority of it was lost, and cluster {cluster_id} continues the register. This node keeps its \
-             data: `dancu recover join` moves it to that cluster."
+            "its cluster has ended: a majority of it was lost, and cluster {cluster_id} continues the registry. This node keeps \
+             its data: `dancu recover join` moves it to that cluster."
         );
         if let Err(error) = self.incarnations.mark_outdated(reason.clone()).await {
             tracing::error!(%error, "the data directory could not be marked as outdated");

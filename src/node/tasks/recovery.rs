@@ -164,8 +164,9 @@ fn locked(config: &NodeConfig) -> Result<(DataDir, Identity), StorageError> {
     let path = &config.data_dir;
     let nobody = || StorageError::Identity {
         path: path.clone(),
-        detail: "it does not contain a node of a cluster. Name the data folder of a node that was a member"
-            .to_owned(),
+        detail:
+            "it does not contain a node of a cluster. Specify the data directory of a node that was a member"
+                .to_owned(),
     };
     Identity::read(path)?.ok_or_else(nobody)?;
     let dir = DataDir::open(path, &config.name)?;

@@ -223,7 +223,8 @@ pub fn check_finished(data: &Path) -> Result<(), StorageError> {
         return Ok(());
     }
     let detail =
-        "an earlier restore into it is unfinished. Run `dancu restore` again, or empty the folder".to_owned();
+        "an earlier restore into it is unfinished. Run `dancu restore` again, or empty the directory"
+            .to_owned();
     Err(StorageError::Identity { path: data.to_owned(), detail })
 }
 
@@ -240,7 +241,7 @@ fn check_empty(data: &Path) -> Result<(), BackupError> {
         let name = entry.map_err(StorageError::io("list", data))?.file_name();
         if !ours(&name) {
             return Err(BackupError::Input(format!(
-                "{} is in use: {} is in it. Nothing was changed. Restore into an empty folder",
+                "{} is in use: {} is in it. Nothing was changed. Restore into an empty directory",
                 data.display(),
                 name.display()
             )));

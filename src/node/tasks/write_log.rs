@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use dancu_domain::level::STANDING;
+use dancu_domain::level::VERSION_4;
 use dancu_proto::registry::{Checkpoint, LogCoverage, WriteCoverage};
 use dancu_proto::store::CompactHistory;
 use dancu_proto::store::command::Op;
@@ -88,7 +88,7 @@ pub(super) async fn coverage(
         held,
         known: known.max(held),
         asked_at_ms,
-        writes: Some(WriteCoverage { recording: replica.state.level() >= STANDING, after_revision }),
+        writes: Some(WriteCoverage { recording: replica.state.level() >= VERSION_4, after_revision }),
         ..LogCoverage::default()
     })
 }

@@ -18,7 +18,7 @@ pub enum ConfigError {
         source: std::io::Error,
     },
     /// The file is not valid TOML, or a key is unknown, missing or of the wrong type.
-    #[error("{}, line {line}: {problem}; correct it after a sample in cluster/", .file.display())]
+    #[error("{}, line {line}: {problem}; compare it with a sample in cluster/", .file.display())]
     Parse {
         /// The file read.
         file: PathBuf,

@@ -295,7 +295,7 @@ sections! {
 
     /// The backup that this node writes. Set it on one node, preferably a provincial one.
     backup: BackupConfig {
-        /// Destination of the backup: an existing directory, or "s3://BUCKET/FOLDER". Several clusters may share it.
+        /// Destination of the backup: an existing directory, or "s3://BUCKET/PREFIX". Several clusters may share it.
         /// Default: none.
         to: Option<String> = None,
         /// The public key that encrypts the backup, as printed by `dancu backup key`. Default: none.

@@ -17,7 +17,7 @@ impl NodeConfig {
     pub fn validate(&self) -> Result<(), Problem> {
         check_name(&self.name)?;
         if self.data_dir.as_os_str().is_empty() {
-            return Err(Problem::new("data_dir", "is empty: name the folder for the node's data"));
+            return Err(Problem::new("data_dir", "is empty: specify the node's data directory"));
         }
         check_advertise(
             "client_advertise",
@@ -113,7 +113,7 @@ impl RaftConfig {
             return Err(Problem::new(
                 "raft.election_timeout_max_ms",
                 format!(
-                    "is {}, not more than raft.election_timeout_min_ms: all would ask at once; set {}",
+                    "is {}, not more than raft.election_timeout_min_ms: all nodes would start elections at once; set {}",
                     self.election_timeout_max_ms,
                     2 * self.election_timeout_min_ms
                 ),
@@ -188,11 +188,11 @@ impl BackupConfig {
         match (&self.to, &self.key) {
             (Some(_), None) => {
                 let what =
-                    "is missing: make a key with `dancu backup key FILE`, and name the public half here";
+                    "is missing: create a key with `dancu backup key FILE`, and put the public key here";
                 Err(Problem::new("backup.key", what))
             }
             (None, Some(_)) => {
-                Err(Problem::new("backup.to", "is missing: name a folder or s3://BUCKET/FOLDER"))
+                Err(Problem::new("backup.to", "is missing: specify a directory or s3://BUCKET/PREFIX"))
             }
             _ => Ok(()),
         }
@@ -220,7 +220,7 @@ impl LimitsConfig {
         if self.max_message_bytes > raft.write_queue_bytes {
             return Err(Problem::new(
                 "limits.max_message_bytes",
-                "is more than raft.write_queue_bytes: a write of that size could never be taken; lower it",
+                "is more than raft.write_queue_bytes: a write of that size could never be accepted; lower it",
             ));
         }
         at_range("limits.default_deadline_ms", self.default_deadline_ms, 1..=self.max_deadline_ms)
@@ -309,7 +309,7 @@ fn check_tls(config: &NodeConfig) -> Result<(), Problem> {
     match folders.into_iter().find(|(_, folder)| folder.is_none()) {
         Some((key, _)) if !config.plaintext => Err(Problem::new(
             key,
-            "is missing: name the folder that `dancu certs issue node` made; or, for tests on one machine, set plaintext = true",
+            "is missing: specify the directory that `dancu certs issue node` created; or, for tests on one machine, set plaintext = true",
         )),
         _ => Ok(()),
     }

@@ -182,7 +182,7 @@ impl Expiries {
             Part::Root if self.is_external => {
                 format!("the trusted CA \"{name}\" of the certificate {listener}")
             }
-            Part::Root => format!("the authority of the certificate {listener}"),
+            Part::Root => format!("the CA of the certificate {listener}"),
             Part::RevocationList => format!("the revocation list of \"{name}\" {listener}"),
         }
     }

@@ -30,7 +30,7 @@ impl PublicTls {
     /// When there are no CAs.
     pub fn load() -> io::Result<Self> {
         let machine = Self::for_servers_of(None, None)?;
-        Ok(Self { remedy: "set SSL_CERT_FILE to a file with that authority (PEM)", ..machine })
+        Ok(Self { remedy: "set SSL_CERT_FILE to a file with that CA's certificate (PEM)", ..machine })
     }
 
     /// Loads the CAs from a PEM file if one is given, and otherwise the system's. If a server requests a client certificate,
@@ -51,8 +51,8 @@ impl PublicTls {
         let (added, _unusable) = roots.add_parsable_certificates(found);
         if added == 0 {
             let why = match authorities {
-                Some(path) => format!("{} has no certificate of an authority", path.display()),
-                None => "this machine trusts no authority: install ca-certificates, or set SSL_CERT_FILE to a file"
+                Some(path) => format!("{} has no CA certificate", path.display()),
+                None => "this machine trusts no CA: install ca-certificates, or set SSL_CERT_FILE to a file"
                     .to_owned(),
             };
             return Err(io::Error::new(io::ErrorKind::NotFound, why));
@@ -68,7 +68,7 @@ impl PublicTls {
                 config.with_client_cert_resolver(tls.current().client.client_auth_cert_resolver.clone())
             }
         };
-        let remedy = "name a file with that authority (PEM) with --authority";
+        let remedy = "pass a file with that CA's certificate (PEM) with --authority";
         Ok(Self { connector: TlsConnector::from(Arc::new(config)), remedy })
     }
 
@@ -101,7 +101,7 @@ impl PublicTls {
         Some(match why {
             // A rotated CA may have the same name as the old one, which shows up as a bad signature.
             Why::UnknownIssuer | Why::BadSignature => {
-                format!("its certificate was signed by an authority that is unknown here: {}", self.remedy)
+                format!("its certificate was signed by a CA that is unknown here: {}", self.remedy)
             }
             Why::Expired | Why::ExpiredContext { .. } => {
                 "its certificate has expired, or this machine's clock is wrong".to_owned()
@@ -123,8 +123,8 @@ impl PublicTls {
             }
             // The library has no type for these two.
             other if other.to_string().contains("CaUsedAsEndEntity") => {
-                "its certificate is that of an authority, for example self-signed, and cannot be used for a server: it needs one \
-                 without CA:TRUE, which that authority may sign"
+                "its certificate is that of a CA, for example self-signed, and cannot be used for a server: it needs one without \
+                 CA:TRUE, which that CA may sign"
                     .to_owned()
             }
             other if other.to_string().contains("UnsupportedCertVersion") => {
@@ -195,9 +195,9 @@ YhUfn7iooKQ=
         let agency = files::certificates(&files::read(&issued.join("holder.pem")).unwrap()).unwrap();
         assert_eq!(judged(good, &own, "localhost"), None);
         for (shown, trusted, host, words) in [
-            (good, &other.unwrap(), "localhost", "an authority that is unknown here: name a file"),
+            (good, &other.unwrap(), "localhost", "a CA that is unknown here: pass a file"),
             (good, &own, "tax.example", "is for other names: localhost"),
-            (&own[0], &own, "localhost", "is that of an authority"),
+            (&own[0], &own, "localhost", "is that of a CA"),
             (&old[0], &old, "localhost", "is of the old version 1"),
             (&agency[0], &own, "localhost", "is for clients"),
         ] {

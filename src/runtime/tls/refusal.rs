@@ -41,8 +41,8 @@ pub enum Refusal {
     OtherCircle(TrustDomain),
     /// The listener's certificate was signed by a CA that is not in `authority.pem`.
     #[error(
-        "its certificate was signed by an authority that is not in your authority.pem: use a certificate of the same cluster, \
-         or copy the present authority.pem if the authority was replaced"
+        "its certificate was signed by a CA that is not in your authority.pem: use a certificate of the same cluster, or copy the \
+         current authority.pem if the CA was replaced"
     )]
     OtherAuthority,
     /// The listener's certificate is for other hosts.
@@ -149,7 +149,7 @@ fn of_alert(alert: AlertDescription, is_external: bool) -> Option<&'static str> 
             "it has expired, or a clock is wrong. Have a new one issued: `dancu certs renew`"
         }
         AlertDescription::UnknownCA | AlertDescription::DecryptError => {
-            "it was signed by another authority. Use one issued by the operators of this cluster"
+            "it was signed by another CA. Use one issued by the operators of this cluster"
         }
         AlertDescription::BadCertificate
         | AlertDescription::UnsupportedCertificate

@@ -58,7 +58,7 @@ impl<I> Secured<I> {
     /// Wraps a connection without checking its principal's trust domain, as for a client's connection to a node.
     pub(super) fn new(stream: TlsStream<I>) -> io::Result<Self> {
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
-        let shown = chain.first().ok_or_else(|| io::Error::other("no certificate was shown"))?;
+        let shown = chain.first().ok_or_else(|| io::Error::other("no certificate was presented"))?;
         let holder = Principal::of(shown).map_err(|why| {
             io::Error::other(format!("the certificate lacks a single urn:dancu URI in subjectAltName: {why}"))
         })?;

@@ -111,7 +111,7 @@ mod tests {
         let signer = |message: &[u8], authority: &Path, at_ms| signature.signer(message, authority, at_ms);
         assert_eq!(signer(b"content", &own, now_ms()), Ok(agency));
         assert!(signer(b"Content", &own, now_ms()).is_err(), "changed content");
-        assert!(signer(b"content", &other, now_ms()).is_err(), "another authority");
+        assert!(signer(b"content", &other, now_ms()).is_err(), "another CA");
         let years = 10 * 365 * 86_400_000;
         assert!(signer(b"content", &own, now_ms() + years).is_err(), "an expired certificate");
         let forged = Signature { signature: String::new(), ..signature.clone() };

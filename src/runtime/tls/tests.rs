@@ -75,7 +75,7 @@ pub(super) async fn meet_in(
         stream.read_exact(&mut heard).await?;
         assert_eq!(&heard, b"hello");
         let handshake = stream.get_ref().1.handshake_kind();
-        assert_eq!(handshake, Some(HandshakeKind::Full), "no certificate was shown");
+        assert_eq!(handshake, Some(HandshakeKind::Full), "no certificate was presented");
         stream.write_u8(1).await?;
         stream.flush().await
     };

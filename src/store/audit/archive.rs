@@ -249,7 +249,7 @@ impl Archive {
         }
         let taken = copy.take(node_id, from, frames, last);
         let (held, rows) = taken.inspect_err(|error| {
-            let until = if error.is_full() { "there is room" } else { "the next start" };
+            let until = if error.is_full() { "there is disk space" } else { "the next start" };
             tracing::error!(node_id, %error, "fetching the audit log of a node is suspended until {until}");
             copy.bad = Some(ClosedReason { reason: error.to_string(), is_full: error.is_full() });
         })?;

@@ -15,9 +15,9 @@ pub enum AuditError {
 
     /// A damaged record.
     #[error(
-        "the audit log is damaged at record {position}, in {} at byte {offset}: {detail}. The records before it are intact, \
-         and the central nodes have their copies. Check the disk and keep the folder as evidence; then \
-         remove this node from the cluster, give it an empty data folder and add it again: it starts a new log",
+        "the audit log is damaged at record {position}, in {} at byte {offset}: {detail}. The records before it are intact, and \
+         the central nodes have their copies. Check the disk and keep the directory as evidence; then remove this node from the \
+         cluster, give it an empty data directory and add it again: it starts a new log",
         file.display()
     )]
     Damaged {
@@ -32,9 +32,9 @@ pub enum AuditError {
 
     /// Acknowledged records are missing at the end.
     #[error(
-        "the audit log in {} ends after {found} records, but {acknowledged} were acknowledged: the first missing one is \
-         record {found}. The central nodes have their copies. Keep the folder as evidence; then remove this \
-         node from the cluster, give it an empty data folder and add it again: it starts a new log",
+        "the audit log in {} ends after {found} records, but {acknowledged} were acknowledged: the first missing one is record \
+         {found}. The central nodes have their copies. Keep the directory as evidence; then remove this node from the cluster, \
+         give it an empty data directory and add it again: it starts a new log",
         folder.display()
     )]
     Behind {
@@ -46,7 +46,7 @@ pub enum AuditError {
     },
 
     /// The log belongs to another node or cluster.
-    #[error("the audit log in {} belongs to node {node_id} of cluster {cluster_id}. Move the folder back to that node", folder.display())]
+    #[error("the audit log in {} belongs to node {node_id} of cluster {cluster_id}. Move the directory back to that node", folder.display())]
     Foreign {
         folder: PathBuf,
         /// The node to which it belongs.

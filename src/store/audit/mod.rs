@@ -234,7 +234,7 @@ impl Audit {
     fn put(&self, opened: Result<OwnLog, AuditError>) {
         self.metrics.audit_closed.set(opened.is_err().into());
         let opened = opened.map(Arc::new).map_err(|error| {
-            tracing::error!(%error, "the audit log is unusable: this node answers no lookups");
+            tracing::error!(%error, "the audit log is unusable: this node serves no reads");
             ClosedReason::from(error)
         });
         *self.own.write() = opened;
@@ -269,7 +269,7 @@ impl Audit {
             Err(error) if error.is_full() => {}
             opened => {
                 if opened.is_ok() {
-                    tracing::info!("the audit log has disk space again: this node answers lookups");
+                    tracing::info!("the audit log has disk space again: this node serves reads");
                 }
                 self.put(opened);
             }
@@ -396,7 +396,7 @@ impl Audit {
             if held.is_none() || held != checkpoint::root(last) {
                 let reason = format!(
                     "the cluster has a checkpoint of {} records of this node's audit log, which do not match the log. Keep the \
-                     folder as evidence; then remove this node from the cluster, give it an empty data folder and add it \
+                     directory as evidence; then remove this node from the cluster, give it an empty data directory and add it \
                      again",
                     last.size
                 );

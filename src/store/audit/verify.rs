@@ -187,7 +187,10 @@ pub fn folder_with(
 ) -> Result<Result<Report, Bad>, AuditError> {
     let firsts = segments::list(folder)?;
     let Some(mark) = Mark::open(folder)? else {
-        return Err(AuditError::Closed(format!("there is no log in {}: it has no mark", folder.display())));
+        return Err(AuditError::Closed(format!(
+            "there is no log in {}: it has no file `mark`",
+            folder.display()
+        )));
     };
     let Some(first) = firsts.first() else { return Ok(Err(Bad::at(0, "all files of records are missing"))) };
     let first = *first;

@@ -286,8 +286,8 @@ impl Archiver {
             tracing::error!(
                 first = self.next,
                 last = first - 1,
-                "THE BACKUP HAS A GAP: these log entries were purged before they were archived. No instant among them can be restored. \
-                 A new base is written now"
+                "THE BACKUP HAS A GAP: these log entries were purged before they were archived. No point in time among them can \
+                 be restored. A new base backup is being written"
             );
             self.gaps += 1;
         }
@@ -356,7 +356,7 @@ impl Archiver {
             };
             let base = archive.write_base(&owner.key, &lineage, &snapshot, report_progress).await;
             if let Ok(base) = &base {
-                tracing::info!(index = base.index, revision = base.revision, "the backup has a new base");
+                tracing::info!(index = base.index, revision = base.revision, "a new base backup is complete");
                 clean(&archive, owner.keep_ms, *base, &mut unused).await;
             }
             (base, unused)
@@ -383,7 +383,7 @@ impl Archiver {
                 true
             }
             Err(error) => {
-                tracing::warn!(%error, "writing the base of the backup failed; it will be retried");
+                tracing::warn!(%error, "writing the base backup failed; it will be retried");
                 let (first, longest) = RETRY_BACKOFF;
                 let pause = longest.min(first * 2_u32.saturating_pow(self.failed.times.min(8)));
                 let times = self.failed.times + 1;
@@ -413,7 +413,7 @@ impl Archiver {
             );
         }
         if self.has_failed_drill() {
-            return "its last drill failed: `dancu backup status` says why. Run the drill again once it shows a newer base".to_owned();
+            return "its last drill failed: `dancu backup status` says why. Run the drill again once it shows a newer base backup".to_owned();
         }
         if self.is_complete() {
             return String::new();

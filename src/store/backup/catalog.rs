@@ -249,13 +249,14 @@ impl Catalog {
     pub fn plan(&self, target: Target) -> Result<Plan, BackupError> {
         let refused = |detail: &str| Err(BackupError::Input(format!("{detail}. Nothing was changed")));
         let Some(newest) = self.ranges().last().copied() else {
-            return refused("the backup holds no complete base yet");
+            return refused("the backup holds no complete base backup yet");
         };
         let lacks_end = self.newest.is_some_and(|(index, _)| index > newest.to.index);
         if lacks_end && (target == Target::Newest || !target.is_reached(newest.to)) {
             return refused(
                 "the last entries that were archived cannot be restored: a segment is missing or listed late by the store, or the \
-                 base after a gap is not complete yet. Try again in a minute, or name an instant that `dancu backup status` shows",
+                 base backup after a gap is not complete yet. Try again in a minute, or specify a time that `dancu backup status` \
+                 shows",
             );
         }
         let before = self.bases.iter().rev().filter(|base| !target.excludes(base.point));

@@ -27,7 +27,7 @@ pub enum BackupError {
     Input(String),
     /// An object was damaged or changed after it was written.
     #[error(
-        "{object} is damaged: {detail}. Nothing was changed. Restore an instant before it, or from another copy of the backup"
+        "{object} is damaged: {detail}. Nothing was changed. Restore a point in time before it, or from another copy of the backup"
     )]
     Damaged {
         /// Its name.

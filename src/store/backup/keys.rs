@@ -51,7 +51,7 @@ impl PrivateKey {
     /// # Errors
     /// `Input` if the text is not a private key, or was mistyped.
     pub fn parse(text: &str) -> Result<Self, BackupError> {
-        let seed: [u8; 32] = decode(PRIVATE, "the private half of a backup key", text)?;
+        let seed: [u8; 32] = decode(PRIVATE, "the private key of a backup", text)?;
         let derived = |purpose: &str| Sha256::new().chain_update(purpose).chain_update(seed).finalize();
         let signing = Ed25519KeyPair::from_seed_unchecked(&derived("dancu backup signing"));
         Ok(Self {
@@ -86,7 +86,7 @@ impl PublicKey {
     /// # Errors
     /// `Input` if the text is not a public key.
     pub fn parse(text: &str) -> Result<Self, BackupError> {
-        let bytes: [u8; 64] = decode(PUBLIC, "the public half of a backup key", text)?;
+        let bytes: [u8; 64] = decode(PUBLIC, "the public key of a backup", text)?;
         let (sealing, signing) = bytes.split_at(32);
         let half = |bytes: &[u8]| bytes.try_into().expect("each half has 32 bytes");
         Ok(Self { sealing: half(sealing), signing: half(signing) })

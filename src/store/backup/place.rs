@@ -50,8 +50,8 @@ const CONCURRENT_PARTS: usize = 2;
 /// The name of the marker file in a backup directory.
 const MARKER: &str = "dancu-backup";
 
-const MARKER_TEXT: &str = "Backups of dancu are in this folder. A node writes here only while this file is there: without it, the disk \
-                           is not mounted.\n";
+const MARKER_TEXT: &str = "Backups of dancu are in this directory. A node writes here only while this file is there: without it, \
+                           the disk is not mounted.\n";
 
 /// A backup location: a directory or an object store, or a subdirectory of one. Clones share the underlying store.
 #[derive(Clone, Debug)]
@@ -83,13 +83,13 @@ impl Place {
                 return Ok(Self::new(Arc::new(store), to));
             }
             Some((scheme, _)) => {
-                return Err(unusable(format!("dancu knows no {scheme}://, but folders and s3://")));
+                return Err(unusable(format!("{scheme}:// is not supported: use a directory or s3://")));
             }
             None => {}
         }
         if !FilePath::new(to).is_dir() {
             return Err(unusable(
-                "there is no such folder. Make it, or mount the disk that it is on".to_owned(),
+                "there is no such directory. Create it, or mount the disk that it is on".to_owned(),
             ));
         }
         let folder = LocalFileSystem::new_with_prefix(to).map_err(|error| unusable(error.to_string()))?;
@@ -127,8 +127,8 @@ impl Place {
 
     fn unmounted(&self) -> BackupError {
         BackupError::Input(format!(
-            "nothing is written to {to}: the file {MARKER} is missing there, so its disk is probably not mounted. Mount it. If the \
-             folder is meant to be empty: touch {to}/{MARKER}",
+            "nothing is written to {to}: the file {MARKER} is missing there, so its disk is probably not mounted. Mount it. If \
+             the directory is meant to be empty: touch {to}/{MARKER}",
             to = self.shown.trim_end_matches('/')
         ))
     }
@@ -173,7 +173,7 @@ impl Place {
     /// `Store`.
     pub async fn folders(&self) -> Result<Vec<String>, BackupError> {
         let listed =
-            self.store.list_with_delimiter(None).await.map_err(self.failed("list", "the folders"))?;
+            self.store.list_with_delimiter(None).await.map_err(self.failed("list", "the directories"))?;
         Ok(listed.common_prefixes.iter().filter_map(|path| path.filename().map(str::to_owned)).collect())
     }
 

@@ -56,7 +56,7 @@ impl Archive {
                 bases = bases.len(),
                 from = time(first.point.at_ms),
                 to = time(last.point.at_ms),
-                "deleting bases of the backup and the log behind them: no restore of an instant after {} needs them",
+                "deleting base backups and the log after them: no restore to a time after {} needs them",
                 time(since_ms)
             );
         }

@@ -57,7 +57,7 @@ pub async fn restore(
 ) -> Result<Restored, BackupError> {
     if state.last_applied().is_some() && target.excludes(point(&state.applied())) {
         return Err(BackupError::Input(
-            "the folder holds a later state, of an attempt that broke off: empty it, and restore again"
+            "the directory holds a later state, from an interrupted attempt: empty it, and restore again"
                 .to_owned(),
         ));
     }
@@ -72,8 +72,8 @@ pub async fn restore(
             Ok(PlanOutcome::Diverged(segment)) => {
                 return Err(BackupError::damaged(
                     &format!("log/{segment}"),
-                    "the state after it is not the one that the cluster had: the backup was changed, or this version of dancu decides \
-                     otherwise than the one that wrote it",
+                    "the state after it is not the one that the cluster had: the backup was changed, or this version of dancu \
+                     evaluates writes differently from the one that wrote it",
                 ));
             }
             Err(error) => source.leave_out(error, plan.base)?,
@@ -120,8 +120,8 @@ async fn execute(
             }
             tracing::warn!(
                 %segment,
-                "the node that wrote this segment had a different state, which no majority had confirmed. Its entries are applied all the \
-                 same; only a later segment can verify the result"
+                "the node that wrote this segment had a different state, which no majority had confirmed. Its entries are applied \
+                 anyway; only a later segment can verify the result"
             );
         }
         progress(Progress::Log(segment.end.index.saturating_sub(plan.base.point.index), all));

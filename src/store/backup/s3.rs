@@ -239,7 +239,7 @@ impl Transport {
         match &self.tls {
             Some(tls) => Ok(Box::new(tls.connect(host, stream).await?)),
             None if secure => {
-                Err(io::Error::other("the store asked to go on with TLS: name an https:// endpoint"))
+                Err(io::Error::other("the store redirected to TLS: specify an https:// endpoint"))
             }
             None => Ok(Box::new(stream)),
         }
@@ -320,7 +320,7 @@ pub(super) async fn exchange(
     tokio::select! {
         sent = send(Watched { stream, idle: idle.clone() }, request) => sent,
         () = idle.expired() => {
-            let text = format!("no byte moved for {} s", IDLE_TIMEOUT.as_secs());
+            let text = format!("no data was transferred for {} s", IDLE_TIMEOUT.as_secs());
             Err(HttpError::new(HttpErrorKind::Timeout, io::Error::new(io::ErrorKind::TimedOut, text)))
         }
     }

@@ -69,7 +69,7 @@ impl Source {
         if opened.is_empty() {
             let keys: Vec<_> = others.iter().map(|archive| archive.key_id.as_str()).collect();
             return refused(format!(
-                "the key {id} does not open the backup in {}, which is for {}. Name the private half of that key",
+                "the key {id} does not open the backup in {}, which is for {}. Specify the private key that belongs to it",
                 place.shown(),
                 keys.join(" and ")
             ));
@@ -93,7 +93,7 @@ impl Source {
             Some(source) if all.is_empty() => Ok(source),
             None => refused(format!("{shown} holds no backup of that cluster")),
             Some(_) => refused(format!(
-                "{shown} holds backups of several clusters: name one with --cluster, {}. `dancu backup status` shows how far each goes",
+                "{shown} holds backups of several clusters: choose one with --cluster, {}. `dancu backup status` shows how far each goes",
                 clusters.join(" or ")
             )),
         }
@@ -156,7 +156,7 @@ impl Source {
             }
             error => return Err(error),
         };
-        tracing::warn!(object = name, why, "the restore goes on without an object of the backup");
+        tracing::warn!(object = name, why, "the restore continues without an object of the backup");
         let mut unusable = self.unusable.lock();
         if name.starts_with("files/") {
             unusable.push(Unusable {
@@ -367,7 +367,7 @@ impl Source {
         if key_id != self.key.public().id() {
             return Err(BackupError::Input(format!("it is newer, and is for another key, {key_id}")));
         }
-        let no_base = || BackupError::Input("it has no base that can be read".to_owned());
+        let no_base = || BackupError::Input("it has no base backup that can be read".to_owned());
         let lineage = self.lineage().await?.ok_or_else(no_base)?;
         Ok((lineage.origin(&cluster_id) == origin).then_some(alive_ms))
     }

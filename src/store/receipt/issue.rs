@@ -36,7 +36,7 @@ pub enum NotIssued {
 /// If that version cannot attest the method.
 pub fn version_for(method: &str, cluster_version: u32) -> Result<u32, NotIssued> {
     match cluster_version {
-        level::STANDING.. => Ok(VERSION),
+        level::VERSION_4.. => Ok(VERSION),
         current if method != VERIFY => Err(NotIssued::ClusterVersion { current }),
         0 => Ok(1),
         _ => Ok(2),

@@ -64,8 +64,8 @@ impl DataDir {
     pub fn open(path: &Path, node_name: &str) -> Result<Self, StorageError> {
         let lock = create_and_lock(path)?;
         if path.join(UNFINISHED).exists() {
-            let detail = "a load into it was interrupted, so the node is not complete. Run the same `dancu load` again, or empty the \
-                          folder";
+            let detail = "a load into it was interrupted, so the node is not complete. Run the same `dancu load` again, or empty \
+                          the directory";
             return Err(StorageError::Folder { path: path.to_owned(), detail: detail.to_owned() });
         }
         let identity = Identity::read(path)?;
@@ -73,8 +73,8 @@ impl DataDir {
             return Err(StorageError::Identity {
                 path: path.to_owned(),
                 detail: format!(
-                    "it belongs to node {} with the name {:?}, but the configuration names this node {node_name:?}. Nothing \
-                     was changed. Correct the name, or give this node an empty data folder",
+                    "it belongs to node {} with the name {:?}, but the configuration names this node {node_name:?}. Nothing was \
+                     changed. Correct the name, or give this node an empty data directory",
                     found.node_id, found.name
                 ),
             });
@@ -99,7 +99,7 @@ impl DataDir {
         // Checked first, because locking a directory also restricts access to it.
         if !is_begun && let Some(found) = unexpected_entry(path)? {
             let detail = format!(
-                "the folder is not empty: it contains {found:?}. Nothing was changed. Use an empty folder"
+                "the directory is not empty: it contains {found:?}. Nothing was changed. Use an empty directory"
             );
             return Err(StorageError::Folder { path: path.to_owned(), detail });
         }
@@ -147,8 +147,8 @@ impl DataDir {
         let refused = match current.as_ref() {
             Some(held) if *held == identity => return Ok(()),
             Some(held) => Some(format!(
-                "it is node {} of cluster {} and cannot become node {} of cluster {}. To move it, remove it from its \
-                 cluster and empty the folder",
+                "it is node {} of cluster {} and cannot become node {} of cluster {}. To move it, remove it from its cluster and \
+                 empty the directory",
                 held.node_id, held.cluster_id, identity.node_id, identity.cluster_id
             )),
             None if identity.name != self.node_name => Some(format!(
@@ -171,11 +171,20 @@ impl DataDir {
     ///
     /// # Errors
     /// `Io` or `Full`, in which case the identity is unchanged.
-    pub fn go_on_as(&self, identity: Identity) -> Result<(), StorageError> {
+    pub fn set_identity(&self, identity: Identity) -> Result<(), StorageError> {
         let mut current = self.identity.lock();
         identity::write(&self.path, &identity)?;
         *current = Some(identity);
         Ok(())
+    }
+
+    /// The former name of [`Self::set_identity`].
+    ///
+    /// # Errors
+    /// Those of that method.
+    #[deprecated = "use `set_identity`"]
+    pub fn go_on_as(&self, identity: Identity) -> Result<(), StorageError> {
+        self.set_identity(identity)
     }
 }
 
@@ -194,7 +203,7 @@ fn create_and_lock(path: &Path) -> Result<File, StorageError> {
     create_dir(path)?;
     restrict_to_owner(path)?;
     rustix::fs::access(path, Access::WRITE_OK | Access::EXEC_OK)
-        .map_err(|e| StorageError::io("write to the data folder", path)(e.into()))?;
+        .map_err(|e| StorageError::io("write to the data directory", path)(e.into()))?;
     lock(path)
 }
 
@@ -210,7 +219,7 @@ fn restrict_to_owner(path: &Path) -> Result<(), StorageError> {
         return Ok(());
     }
     fs::set_permissions(path, Permissions::from_mode(0o700))
-        .map_err(StorageError::io("restrict to its owner the folder", path))
+        .map_err(StorageError::io("restrict the permissions of the directory", path))
 }
 
 fn lock(data: &Path) -> Result<File, StorageError> {
@@ -290,7 +299,7 @@ mod tests {
         fs::write(&path, good.replace("format = 2", "format = 1")).unwrap();
         let error = DataDir::open(tmp.path(), "a").unwrap_err();
         assert!(matches!(error, StorageError::OldFormat { found: 1, supported: 2, .. }), "{error}");
-        assert!(error.to_string().contains("an empty folder"), "{error}");
+        assert!(error.to_string().contains("an empty directory"), "{error}");
         fs::write(&path, good).unwrap();
         DataDir::open(tmp.path(), "a").unwrap();
     }
@@ -301,6 +310,6 @@ mod tests {
         let file = tmp.path().join("file");
         fs::write(&file, b"").unwrap();
         let error = DataDir::open(&file.join("deep/data"), "a").unwrap_err();
-        assert!(error.to_string().contains(&format!("make the folder {}:", file.display())), "{error}");
+        assert!(error.to_string().contains(&format!("create the directory {}:", file.display())), "{error}");
     }
 }

@@ -14,8 +14,8 @@ use tokio::task::JoinError;
 pub enum StorageError {
     /// A call to the file system failed.
     #[error(
-        "cannot {action} {}: {source}. The node stops; everything it acknowledged is on disk and on the other \
-         nodes. Check the disk and the folder's permissions, then start the node again", path.display()
+        "cannot {action} {}: {source}. The node stops; everything it acknowledged is on disk and on the other nodes. Check the \
+         disk and the directory's permissions, then start the node again", path.display()
     )]
     Io {
         /// The failed action as a verb: "open", "sync".
@@ -56,9 +56,8 @@ pub enum StorageError {
 
     /// Data is corrupt: a checksum does not match, or something that must exist is missing.
     #[error(
-        "{what} is damaged: {detail}. The node does not use it, and the other nodes are not affected. Check the disk; \
-         then remove this node from the cluster, empty its data folder and add it again: it copies everything from \
-         the others"
+        "{what} is damaged: {detail}. The node does not use it, and the other nodes are not affected. Check the disk; then remove \
+         this node from the cluster, empty its data directory and add it again: it copies everything from the others"
     )]
     Corrupt {
         /// The damaged object: a file, or a row of a table by its position.
@@ -69,8 +68,8 @@ pub enum StorageError {
 
     /// Data written by a newer version of dancu.
     #[error(
-        "{what} is in format {found}, and this version of dancu reads up to format {supported}. Nothing was changed. \
-         Start the version of dancu that last ran on this data folder, or a newer one"
+        "{what} is in format {found}, and this version of dancu reads up to format {supported}. Nothing was changed. Start the \
+         version of dancu that last ran on this data directory, or a newer one"
     )]
     Format {
         /// The object read.
@@ -94,8 +93,8 @@ pub enum StorageError {
 
     /// Data in a format that this version no longer reads.
     #[error(
-        "{what} is in format {found}, and this version of dancu reads format {supported} only. Nothing was changed. Go \
-         on with the version that wrote this folder, or give the node an empty folder and add it to a cluster anew"
+        "{what} is in format {found}, and this version of dancu reads format {supported} only. Nothing was changed. Continue with \
+         the version that wrote this directory, or give the node an empty directory and add it to a cluster again"
     )]
     OldFormat {
         /// The object read.
@@ -108,8 +107,8 @@ pub enum StorageError {
 
     /// Another process uses the directory.
     #[error(
-        "{} is in use by another process. Nothing was changed. Stop the other node first, or give this one a data \
-         folder of its own", path.display()
+        "{} is in use by another process. Nothing was changed. Stop the other node first, or give this one a data directory of \
+         its own", path.display()
     )]
     Locked {
         /// The directory.
@@ -157,9 +156,9 @@ pub enum StorageError {
 
     /// The log is behind its durability watermark: entries or votes that this node has acknowledged are missing from its disk.
     #[error(
-        "the log in {} has less than this node acknowledged: it has {recovered}, but {mark} was synced before. The \
-         node must not vote or acknowledge with it. Nothing is lost on the other nodes. Remove this node from the \
-         cluster, empty its data folder and add it again", path.display()
+        "the log in {} has less than this node acknowledged: it has {recovered}, but {mark} was synced before. The node must not \
+         vote or acknowledge with it. Nothing is lost on the other nodes. Remove this node from the cluster, empty its data \
+         directory and add it again", path.display()
     )]
     BehindMark {
         /// The data directory.
@@ -171,7 +170,7 @@ pub enum StorageError {
     },
 
     /// The directory was rolled back to an older copy, or is a copy of a directory that is in use.
-    #[error("no node may start on the data folder {}: {reason}", path.display())]
+    #[error("no node may start on the data directory {}: {reason}", path.display())]
     Disowned {
         /// The data directory.
         path: PathBuf,
@@ -191,8 +190,8 @@ fn not_supported(what: &str, level: u32, raised_by: &str) -> String {
     let needed =
         if raised_by.is_empty() { "a later version" } else { &format!("version {raised_by} or a later one") };
     format!(
-        "{what} is at level {level}, and version {} of dancu supports the levels {LOWEST} to {HIGHEST}. Nothing on this node is damaged \
-         or lost. Install {needed}, then start the node again",
+        "{what} is at cluster version {level}, and dancu {} supports the cluster versions {LOWEST} to {HIGHEST}. Nothing on this \
+         node is damaged or lost. Install {needed}, then start the node again",
         env!("CARGO_PKG_VERSION")
     )
 }

@@ -47,7 +47,7 @@ pub fn create_dir(path: &Path) -> Result<(), StorageError> {
     dancu_files::create_directory(path, 0o700).map_err(|error| {
         let first_missing =
             path.ancestors().take_while(|it| !it.as_os_str().is_empty() && !it.is_dir()).last();
-        StorageError::io("make the folder", first_missing.unwrap_or(path))(error)
+        StorageError::io("create the directory", first_missing.unwrap_or(path))(error)
     })
 }
 
@@ -56,7 +56,7 @@ pub fn create_dir(path: &Path) -> Result<(), StorageError> {
 /// # Errors
 /// `Io`; never retried.
 pub fn fsync_dir(path: &Path) -> Result<(), StorageError> {
-    dancu_files::sync_directory(path).map_err(StorageError::io("sync the folder", path))
+    dancu_files::sync_directory(path).map_err(StorageError::io("sync the directory", path))
 }
 
 /// Replaces a file atomically: after a crash it has either its former content or all of `bytes`. Durable on return. Only its

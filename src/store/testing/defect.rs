@@ -1,6 +1,6 @@
 //! Injected bugs, which prove that the tests can fail. They are compiled only into unit tests and into builds with the feature
 //! `seeded-defects`, never into a production node. The environment variable `DANCU_DEFECT` activates one of them.
-//! `scripts/defects` activates each bug in turn and runs the tests that must catch it. `docs/testing.md` lists the bugs.
+//! `scripts/defects` activates each bug in turn and runs the tests that must catch it. `docs/dev/injected-bugs.md` lists the bugs.
 
 /// The bugs that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -59,11 +59,11 @@ impl Upgrade {
         let help = match (node.state(), &node.levels) {
             (NodeState::Unspecified | NodeState::Waiting | NodeState::OutOfService, _) => {
                 format!(
-                    "does not take part: start it, or `dancu cluster remove {name}` if it is gone for good"
+                    "does not participate: start it, or `dancu cluster remove {name}` if it is permanently lost"
                 )
             }
             (_, Some(levels)) if levels.held => {
-                "holds the level: `dancu cluster upgrade --now` lifts that".to_owned()
+                "holds the cluster version: `dancu cluster upgrade --now` releases it".to_owned()
             }
             (_, Some(levels)) if levels.highest > self.level => return None,
             _ => format!("install version {} on it, and restart it", self.version),
@@ -85,21 +85,23 @@ impl Upgrade {
     pub fn text(&self) -> String {
         let Self { level, highest, .. } = self;
         if self.is_finished() {
-            return format!("level {level}, the highest that these nodes support: nothing to do");
+            return format!("cluster version {level}, the highest that these nodes support: nothing to do");
         }
         let added: Vec<&str> =
             (*level + 1..=*highest).map(level::added).filter(|added| !added.is_empty()).collect();
         let added = if added.is_empty() { String::new() } else { format!(" ({})", added.join("; ")) };
-        let mut text =
-            folded(&format!("level {level}; version {} supports level {highest}{added}", self.version));
+        let mut text = folded(&format!(
+            "cluster version {level}; dancu {} supports cluster version {highest}{added}",
+            self.version
+        ));
         if self.waits_for.is_empty() {
             let when = match self.rises_at_ms {
                 0 => "as soon as the leader has heard it from all nodes for long enough".to_owned(),
                 at => format!("at {} (UTC+7)", local(at)),
             };
             let line = format!(
-                "All nodes support it. The level rises {when}; `--now` raises it at once, `--hold` keeps level {level}. Until then each node can \
-                 go back to its former version, and afterwards none can"
+                "All nodes support it. The cluster version is raised {when}; `--now` raises it at once, `--hold` keeps version \
+                 {level}. Until then each node can be downgraded, and afterwards none can"
             );
             write!(text, "\n{}", folded(&line)).expect("a string takes it");
             return text;
@@ -110,7 +112,7 @@ impl Upgrade {
             &["node", tr(m::UPGRADE_COLUMN_NAME), "version", "what to do"],
             self.waits_for.iter().map(row).collect(),
         );
-        write!(text, "\nThe level rises by itself once all nodes support more. It waits for:\n{rows}")
+        write!(text, "\nThe cluster version is raised automatically once all nodes support a higher one. It waits for:\n{rows}")
             .expect("a string takes it");
         text
     }
@@ -174,7 +176,10 @@ mod tests {
             assert!(id == expected && help.contains(part), "{id}: {help}");
         }
         let text = upgrade.text();
-        assert!(text.contains("level 3; version 0.9.0 supports level 4") && text.contains("n5"), "{text}");
+        assert!(
+            text.contains("version 3; dancu 0.9.0 supports cluster version 4") && text.contains("n5"),
+            "{text}"
+        );
         assert!(upgrade.remark().is_some());
         assert_eq!(Upgrade::of(&[node(3, Follower, None)]), None, "all are of an earlier version");
     }

@@ -219,7 +219,7 @@ mod tests {
             "legal basis: law, contract\n",
             "may verify: full name (also without diacritics), birth date, gender",
             "verifications require: a living person with an active record\n",
-            "may also: check papers; report suspected errors\n",
+            "may also: check documents; report suspected errors\n",
         ] {
             assert!(english.contains(part), "{english}");
         }

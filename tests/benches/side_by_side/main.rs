@@ -1,5 +1,5 @@
 //! Benchmarks dancu against other systems. All systems run on one machine and take turns, so that fluctuations in the machine's
-//! speed affect them equally. `scripts/bench` builds and runs this program; docs/benchmarks.md has the method and the
+//! speed affect them equally. `scripts/bench` builds and runs this program; docs/dev/benchmarks.md has the method and the
 //! results.
 //!
 //! | Module | Purpose |
@@ -98,7 +98,7 @@ struct Args {
     #[arg(long, alias = "backup", value_name = "PEOPLE", num_args = 0..=1, default_missing_value = "1000000",
         value_parser = clap::value_parser!(u64).range(1_000..=100_000_000), conflicts_with = "grown")]
     background: Option<u64>,
-    /// Only measure the cost of mutual TLS, licences, the audit trail and encryption, in 60 turns of a second
+    /// Only measure the cost of mutual TLS, access control, the audit trail and encryption, in 60 turns of a second
     #[arg(long, conflicts_with_all = ["grown", "background"])]
     guards: bool,
     /// Only measure nodes with network latency: 30 killed leaders (or --rounds) at round trips of 0, 50 and 200 ms, and
@@ -117,10 +117,10 @@ struct Args {
     /// Only measure writes with 256 clients beside etcd, in 15 turns of two seconds
     #[arg(long, conflicts_with_all = ["grown", "background", "guards", "distance", "feed", "sustained"])]
     writes: bool,
-    /// Folder for all data, on a real disk [default: the system's temporary folder]
+    /// Directory for all data, on a real disk [default: the system's temporary directory]
     #[arg(long)]
     data: Option<PathBuf>,
-    /// Folder for summary.json and the plots
+    /// Directory for summary.json and the plots
     #[arg(long, default_value = "target/bench")]
     output: PathBuf,
     /// Passed by cargo

@@ -99,7 +99,7 @@ struct How {
     /// Distribution of requests over people: uniform, zipf (exponent 0.99) or zipf=S
     #[arg(long, default_value = "uniform", value_parser = Skew::parse)]
     skew: Skew,
-    /// Ask about this many people, drawn uniformly at random from all --people, one after another. With a sample that is
+    /// Query this many people, drawn uniformly at random from all --people, one after another. With a sample that is
     /// larger than the number of requests, a run over a large population finds hardly anybody in a node's caches
     #[arg(long, conflicts_with = "skew", value_parser = clap::value_parser!(u64).range(100..=10_000_000))]
     sample: Option<u64>,

@@ -118,8 +118,8 @@ impl People {
         }
         if existing {
             return Err(Failure::Input(format!(
-                "the registry lacks some of the {} people to ask about: leave out --existing to import them, or say \
-                 with --people and --seed who is there",
+                "the registry lacks some of the {} people to query: omit --existing to import them, or specify the existing ones \
+                 with --people and --seed",
                 self.count
             )));
         }
@@ -186,8 +186,8 @@ fn imported(answer: &ImportResponse, progress: &ProgressBar) -> Result<(), Failu
     let Some(reject) = answer.rejects.first() else { return Ok(()) };
     let why = reject.rejection.clone().unwrap_or_default();
     Err(Failure::Negative(format!(
-        "the registry does not take the people to ask about: {} {} ({}). It may hold people of another seed: give \
-         their seed, or use an empty cluster",
+        "the registry rejects the people to query: {} {} ({}). It may hold people of another seed: give their seed, or use an \
+         empty cluster",
         why.field,
         why.reason().as_str_name(),
         why.detail

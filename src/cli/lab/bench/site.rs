@@ -89,12 +89,14 @@ impl Site {
         let found = std::fs::read_dir(&folder).map_err(|e| failure::file_failure("read", &folder, &e))?;
         if found.count() > 0 {
             let shown = folder.display();
-            return Err(Failure::Input(format!("{shown} is not empty: give --data a new or empty folder")));
+            return Err(Failure::Input(format!(
+                "{shown} is not empty: give --data a new or empty directory"
+            )));
         }
         if is_in_memory(&folder) {
             let shown = folder.display();
             dancu_ui::errln!(
-                "dancu: {shown} is in memory (tmpfs): an fsync costs nothing there, so the figures say nothing of disks"
+                "dancu: {shown} is in memory (tmpfs): an fsync costs nothing there, so the results do not apply to disks"
             );
         }
         let binary = std::env::current_exe().map_err(Failure::fault)?;
@@ -203,7 +205,7 @@ pub async fn channels(
         let mut health = HealthClient::new(channel.clone());
         if let Err(status) = health.check(HealthCheckRequest::default()).await {
             let why = status.message();
-            return Err(Failure::Unavailable(format!("{name} does not answer at {address}: {why}")));
+            return Err(Failure::Unavailable(format!("{name} does not respond at {address}: {why}")));
         }
         channels.push(channel);
     }

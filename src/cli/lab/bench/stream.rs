@@ -77,7 +77,7 @@ where
                 }
                 Ok(Ok(None)) => break Status::unavailable("the node ended the stream"),
                 Ok(Err(status)) => break status,
-                Err(_) => break Status::deadline_exceeded("the node did not answer in time"),
+                Err(_) => break Status::deadline_exceeded("the node did not respond in time"),
             },
         }
     };

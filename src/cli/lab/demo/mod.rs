@@ -90,8 +90,8 @@ async fn run_steps(args: &Args, folder: &Path, output: &Output) -> Result<ExitCo
     output.result(
         || serde_json::json!({ "held": broken.is_empty(), "broken": broken, "seconds": seconds, "figures": report }),
         || match broken {
-            [] => format!("\nEverything held, in {seconds:.0} s."),
-            broken => format!("\nDID NOT HOLD:\n  {}", broken.join("\n  ")),
+            [] => format!("\nAll checks passed, in {seconds:.0} s."),
+            broken => format!("\nFAILED:\n  {}", broken.join("\n  ")),
         },
     )?;
     Ok(yes_or_no(broken.is_empty()))
@@ -224,7 +224,7 @@ impl Demo {
         for node in self.fleet.nodes.iter_mut().rev() {
             clean &= node.stop(TIMEOUT).map_err(Failure::fault)?.success();
         }
-        if clean { Ok(()) } else { narrator.check(false, "all nodes stop in good order when asked") }
+        if clean { Ok(()) } else { narrator.check(false, "all nodes shut down cleanly") }
     }
 
     /// The index of the leader.
@@ -237,6 +237,6 @@ impl Demo {
             }
             Ok(None)
         });
-        leader.await?.ok_or_else(|| Failure::Unavailable("no node leads".to_owned()))
+        leader.await?.ok_or_else(|| Failure::Unavailable("there is no leader".to_owned()))
     }
 }

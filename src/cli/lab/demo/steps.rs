@@ -99,7 +99,7 @@ impl Demo {
         let right = verdicts == ["match", "match", "match", "no_match"];
         narrator.check(
             linearizable && right,
-            "true claims match, false ones do not, and the answer is up to date",
+            "true claims match, false ones do not, and the response is up to date",
         )
     }
 
@@ -272,7 +272,7 @@ impl Demo {
     /// Requests a signed receipt and verifies it offline with `dancu receipt verify`, and also with the program `outside` if
     /// given.
     pub async fn receipt(&mut self, narrator: &mut Narrator, outside: Option<&Path>) -> Result<(), Failure> {
-        narrator.step("An answer is taken away as a receipt, and checked without the cluster")?;
+        narrator.step("A response is saved as a receipt, and checked without the cluster")?;
         let (her, record) = self.written.first().cloned().expect("it was written before");
         let given = record.birth_name.map(|name| name.given).unwrap_or_default();
         let claims = vec![claim(Attribute::GivenName, ClaimValue::Text(given))];
@@ -322,14 +322,17 @@ impl Demo {
                 .check(false, &format!("{name} was killed and no write was acknowledged after it"));
         };
         let milliseconds = u64::try_from(gap.as_millis()).unwrap_or(u64::MAX);
-        narrator.say(&format!("   {name} led and was killed after {} writes", grouped(before as u64)))?;
+        narrator.say(&format!(
+            "   {name} was the leader and was killed after {} writes",
+            grouped(before as u64)
+        ))?;
         self.report.insert("leader_loss_to_next_acknowledged_write_ms".to_owned(), json!(milliseconds));
         narrator.check(true, &format!("{milliseconds} ms to the next acknowledged write"))?;
         let flowing = load.advance(500, TIMEOUT).await;
         self.fleet.nodes[victim].start().map_err(Failure::fault)?;
         self.fleet.nodes[victim].wait_serving(TIMEOUT).map_err(Failure::fault)?;
         bootstrap::ready(&self.clients[victim], TIMEOUT).await?;
-        narrator.check(flowing, &format!("writes go on, and {name} is back in the cluster"))
+        narrator.check(flowing, &format!("writes continue, and {name} is back in the cluster"))
     }
 
     /// Adds another province to the running cluster.

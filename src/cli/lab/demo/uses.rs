@@ -44,7 +44,7 @@ struct Uses {
 impl Demo {
     /// Writes three people and their life events at one province, and reads them at the other.
     pub async fn uses(&mut self, narrator: &mut Narrator) -> Result<(), Failure> {
-        narrator.step("The uses of a register in Decision 06, group by group")?;
+        narrator.step("The uses of a registry in Decision 06, group by group")?;
         let [here, there] = PROVINCES.map(|place| self.clients[place].clone());
         let uses = register(here, there).await?;
         identifiers(narrator, &uses).await?;
@@ -107,7 +107,7 @@ async fn identifiers(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure
         links.push(uses.there.verify_identifier_link(number, id, ReadOptions::default()).await?.link());
     }
     let text =
-        "procedures: a CMND number and a personal id are linked, or not, or the number was issued twice";
+        "procedures: a CMND number and a personal ID are linked, or not, or the number was issued twice";
     narrator.check(links == [Linked, NotLinked, Ambiguous], text)
 }
 
@@ -143,7 +143,7 @@ async fn licence(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     let held = valid == (CredentialVerdict::InForce, true) && suspended.0 == CredentialVerdict::Suspended;
     narrator.check(
         held,
-        "papers: a driving licence is verified by its number, its holder by name; then suspended",
+        "documents: a driving license is verified by its number, its holder by name; then suspended",
     )
 }
 
@@ -213,8 +213,10 @@ async fn household(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> 
     let stranger = VerifyHouseholdRequest { other: Some(uses.nam.clone()), other_role: 0, ..request };
     let apart = there.verify_household(stranger).await?;
     let held = together.all_match && !apart.all_match;
-    narrator
-        .check(held, "procedures: two people marry and found a household, and no paper is needed to prove it")
+    narrator.check(
+        held,
+        "procedures: two people marry and found a household, and no document is needed to prove it",
+    )
 }
 
 /// Group 4: administrative units before and after the provincial merger of 2025. Code 24 was Bắc Giang and is now Bắc Ninh, which
@@ -238,6 +240,8 @@ async fn address(narrator: &mut Narrator, uses: &Uses) -> Result<(), Failure> {
     }
     let held = verdicts == [Verdict::Match, Verdict::Match, Verdict::NoMatch]
         && read == [UnitEdition::V63, UnitEdition::V34, UnitEdition::V63];
-    narrator
-        .check(held, "ecosystem: one address answers in the 63 and in the 34 provinces, reused codes apart")
+    narrator.check(
+        held,
+        "ecosystem: one address resolves in the 63 and in the 34 provinces, despite reused codes",
+    )
 }

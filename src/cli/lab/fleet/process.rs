@@ -119,10 +119,10 @@ impl Process {
                 return Ok(());
             }
             if let Some(status) = self.ended()? {
-                return Err(self.error_with_log(&format!("ended with {status} before it served")));
+                return Err(self.error_with_log(&format!("exited with {status} before it was ready")));
             }
             if Instant::now() > deadline {
-                return Err(self.error_with_log("does not serve"));
+                return Err(self.error_with_log("is not ready"));
             }
             thread::sleep(POLL);
         }
@@ -167,7 +167,7 @@ impl Process {
             }
             if Instant::now() > deadline {
                 self.kill()?;
-                return Err(self.error_with_log("did not stop when asked, and was killed"));
+                return Err(self.error_with_log("did not stop on request, and was killed"));
             }
             thread::sleep(POLL);
         }
@@ -225,7 +225,7 @@ impl Process {
     }
 
     fn signal(&self, signal: Signal) -> io::Result<()> {
-        let id = self.pid().ok_or_else(|| self.error_with_log("does not run"))?;
+        let id = self.pid().ok_or_else(|| self.error_with_log("is not running"))?;
         let id = i32::try_from(id).map_err(io::Error::other)?;
         let pid = Pid::from_raw(id).ok_or_else(|| self.error_with_log("has no process id"))?;
         kill_process(pid, signal).map_err(Into::into)

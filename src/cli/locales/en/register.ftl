@@ -4,22 +4,22 @@ input-unknown-field = a person has no such field
 input-unreadable = cannot read standard input: { $error }
 file-unwritable = cannot write { $path }: { $error }
 file-unreadable = cannot read { $path }: { $error }
-write-retry = repeat the command with --request-id { $request_id }
-event-default-date = on { $date }, because --on names no other day
+write-retry = rerun the command with --request-id { $request_id }
+event-default-date = on { $date }, because --on specifies no other day
 
 ## dancu person
 
 find-more = there may be more: --page { $page }
 find-empty = no people on this page
 find-invalid-unit = expected CODE@v63 or CODE@v34
-find-invalid-page = expected the page token from the previous answer
+find-invalid-page = expected the page token from the previous response
 history-more = there are older versions: raise --limit
 
 ## dancu uin and dancu link
 
 uin-valid = valid structure
 uin-invalid = NOT valid: { $cause }
-uin-parts = says: { $place }, { $gender }, born { $year }
+uin-parts = encodes: { $place }, { $gender }, born { $year }
 uin-successors = , followed by { $numbers }
 uin-resolved = { $status }{ $successors }: person { $uid }
 link-confirmed = linked: both belong to one person
@@ -54,5 +54,5 @@ household-mismatch = NOT all match
 ## dancu unit
 
 unit-edition-required = a code needs its edition: --edition v63 or --edition v34
-unit-not-found = no unit is called { $name }
+unit-not-found = no unit is named { $name }
 unit-former-name = ({ $name } until { $date })

@@ -1,10 +1,10 @@
 ## Results
 
-stats-exact = exact figures
+stats-exact = exact counts
 stats-published = published: rounded, without groups under 10 people
-stats-before-first-record = published figures are those of { $date }, when the register was still empty; agencies with a licence for statistics can use --exact
-stats-empty-on-date = no group had 10 people on { $date }; agencies with a licence for statistics can use --exact
-stats-empty = no group had 10 people at that time; agencies with a licence for statistics can use --exact
+stats-before-first-record = published statistics are those of { $date }, when the registry was still empty; agencies with the permission for statistics can use --exact
+stats-empty-on-date = no group had 10 people on { $date }; agencies with the permission for statistics can use --exact
+stats-empty = no group had 10 people at that time; agencies with the permission for statistics can use --exact
 stats-source = { $kind } · revision { $revision } · by { $node }
 stats-progress = counting: { $records } records read
 
@@ -12,12 +12,12 @@ stats-progress = counting: { $records } records read
 
 stats-unknown-group = expected province, commune, gender, age, year-of-age or month
 stats-events-by-age = events have no ages: with --events, --by takes province, gender and month
-stats-month-needs-events = --by month goes with --events
-stats-year-of-age-needs-exact = published figures have ages in steps of five years: use --by age; agencies with a licence for statistics can add --exact
+stats-month-needs-events = --by month requires --events
+stats-year-of-age-needs-exact = published statistics have ages in steps of five years: use --by age; agencies with the permission for statistics can add --exact
 stats-two-age-groups = --by takes age or year-of-age, not both
-stats-repeated-group = --by names a group twice
+stats-repeated-group = --by lists a group twice
 stats-future = --as-of is in the future
-stats-day-needs-exact = published figures are those of the first day of a month, as in --as-of 2026-12; agencies with a licence for statistics can add --exact for any other day
+stats-day-needs-exact = published statistics are those of the first day of a month, as in --as-of 2026-12; agencies with the permission for statistics can add --exact for any other day
 stats-events-as-of = with --events, --as-of takes a month after the period, as in --from 2026-01 --as-of 2026-03
 stats-invalid-month = { $date } is not a month: write it as 2026-01
 stats-reversed-period = --until is before --from

@@ -1,6 +1,6 @@
 ## dancu verify
 
-verify-no-claims = name at least one claim, as in --name or --born: `dancu verify --help` lists them
+verify-no-claims = specify at least one claim, such as --name or --born: `dancu verify --help` lists them
 verify-invalid-place = expected a name, a code with its edition, as in 00070@v34, or the two letters of a country
 verify-not-compared = could not be compared: { $attributes }
 verify-match = all claims match
@@ -17,7 +17,7 @@ verify-precision-year = compared to the year
 
 ## dancu consent and dancu audit
 
-consent-retry = repeat the same command: a recorded or withdrawn consent does not change
-consent-in-force = it holds now
-consent-not-in-force = it does not hold now
+consent-retry = rerun the same command: a recorded or withdrawn consent does not change
+consent-in-force = it is in force now
+consent-not-in-force = it is not in force now
 audit-more = there are more: --limit

@@ -1,28 +1,28 @@
 ## Overview
 
-overview-first-poll = asking the nodes
-overview-poll-timed-out = no node answered in time
+overview-first-poll = querying the nodes
+overview-poll-timed-out = no node responded in time
 overview-electing = The central nodes elect a new leader. This takes seconds; writes wait for it.
-overview-never-answered = No node has answered yet. Check the addresses (-e) and the certificates of this console.
+overview-never-answered = No node has responded yet. Check the addresses (-e) and the certificates of this console.
 # $time is a time with its age in parentheses.
-overview-no-answer = No node answers this console. Everything on this page is of { $time }.
-overview-slow-answers = The nodes answer slowly. This page is of { $time }.
-overview-answering-nodes = Nodes that answer
+overview-no-answer = No node responds to this console. Everything on this page is as of { $time }.
+overview-slow-answers = The nodes respond slowly. This page is as of { $time }.
+overview-answering-nodes = Nodes that respond
 overview-voters = { $count } of them vote
 overview-people = People on record
 overview-people-not-reported = the nodes do not report it
 overview-backup = Backup
-overview-backup-newest = the last instant that can be restored
+overview-backup-newest = the latest point in time that can be restored
 overview-backup-missing = no node writes one
 overview-no-backup = This cluster has no backup.
-overview-no-backup-hint = If the disks of the central nodes are lost, the register cannot be restored. Add a `[backup]` section to the settings of one node; see docs/backup.md.
+overview-no-backup-hint = If the disks of the central nodes are lost, the registry cannot be restored. Add a `[backup]` section to the settings of one node; see docs/backup.md.
 overview-leader = Leader
 overview-no-leader = nothing can be written
 overview-leader-since-unknown = since before this console started
 overview-leader-since = since { $time }
 overview-nodes-without-counters = { $count } nodes run a version that does not count calls: the charts lack them.
 overview-events = Recent events
-overview-no-events = Nothing since this console started: no node came or went, and the leader stayed.
+overview-no-events = Nothing since this console started: no node joined or left, and the leader has not changed.
 
 ## Titles and legends of charts
 
@@ -44,14 +44,14 @@ calls-connections = Open connections
 
 ## Recent events in the cluster
 
-change-no-leader = no node leads
-change-new-leader = { $node } leads now
+change-no-leader = there is no leader
+change-new-leader = { $node } is now the leader
 change-member-added = { $node } is a new member
 change-member-removed = { $node } is no longer a member
 change-restarted = { $node } was restarted
-change-unreachable = { $node } no longer answers
-change-out-of-service = { $node } has left service
-change-reachable = { $node } answers again
+change-unreachable = { $node } no longer responds
+change-out-of-service = { $node } has stopped serving
+change-reachable = { $node } responds again
 
 ## Problems that need an operator
 
@@ -63,7 +63,7 @@ findings-run-on-each-node = On the machine of each of these nodes:
 
 ## Table of nodes
 
-nodes-legend = Lag: entries of the log that the node has not applied yet. Distance: time for a question from this machine.
+nodes-legend = Lag: log entries that the node has not applied yet. Distance: round-trip time from this machine.
 nodes-common-version = All nodes run version { $version }.
 nodes-node = Node
 nodes-state = State
@@ -76,8 +76,8 @@ nodes-certificate-expiry = Certificate
 nodes-version = Version
 nodes-milliseconds = { $count } ms
 nodes-not-ready = not ready
-nodes-no-upgrade = Level { $level }: no upgrade is under way.
-nodes-upgrading = Level { $level } of { $highest }: an upgrade is under way.
+nodes-no-upgrade = Cluster version { $level }: no upgrade is in progress.
+nodes-upgrading = Cluster version { $level } of { $highest }: an upgrade is in progress.
 
 ## Page of one node
 
@@ -89,38 +89,38 @@ node-confirmed-never = never
 node-confirmed-ago = { $milliseconds } ms ago
 node-applied = Last applied entry
 node-applied-position = { $applied } of { $last }, in term { $term }
-node-revision = Revision of the register
+node-revision = Revision of the registry
 node-snapshot = Newest snapshot
 node-log-start = Log is kept after
 node-entry = entry { $index }
 node-chain-hash = Hash of everything applied
-node-level = Level
+node-level = Cluster version
 node-level-range = { $level }; this version supports { $lowest } to { $highest }
 node-level-range-held = { $level }; this version supports { $lowest } to { $highest } (held)
 node-identity = number { $id }, { $role }
-node-client-address = Address for clients
-node-peer-address = Address for nodes
-node-http-address = Address for monitoring
-node-data-size = Data folder
+node-client-address = Client address
+node-peer-address = Peer address
+node-http-address = Monitoring address
+node-data-size = Data directory
 node-disk-free = Free on its disk
 node-distances = Distances
 node-distance-to-console = This console
 node-certificates = Certificates
 node-certificate-for-peers = Other nodes
 node-certificate-for-clients = Clients
-node-certificate-expiry = until { $date }, their authority until { $authority_date }
+node-certificate-expiry = until { $date }, their CA until { $authority_date }
 node-commands = Commands
 node-transfer-hint = Make it the leader:
-node-restart-hint = Restart it, on its machine; the command ends when the node is ready:
+node-restart-hint = Restart it, on its machine; the command returns when the node is ready:
 node-log-hint = Read its log, on its machine:
 
 ## Feeds
 
 feeds-title = Feeds
-feeds-unavailable = No node lists its feeds now. The consumers go on from where they are once the cluster works again.
-feeds-incomplete = Consumers at these nodes are missing here, because the nodes did not answer: { $nodes }.
+feeds-unavailable = No node lists its feeds now. The consumers resume from where they are once the cluster works again.
+feeds-incomplete = Consumers at these nodes are missing here, because the nodes did not respond: { $nodes }.
 # Text between backticks is shown as code.
-feeds-none = There is no feed. `dancu feed put FILE` makes one, with which an agency keeps a copy of its part of the register.
+feeds-none = There is no feed. `dancu feed put FILE` creates one, with which an agency keeps a copy of its part of the registry.
 feeds-feed = Feed
 feeds-consumers = Consumers
 feeds-no-consumer = nobody follows it now
@@ -134,10 +134,10 @@ feeds-consumer-connection = at { $node }, connected { $since }
 
 backups-title = Backups
 # Text between backticks is shown as code.
-backups-none = No node reports a backup. If all disks fail, the register is lost. `dancu backup key FILE` makes the key for one; the section [backup] in the configuration of a provincial node begins it.
+backups-none = No node reports a backup. If all disks fail, the registry is lost. `dancu backup key FILE` creates the key for one; the section [backup] in the configuration of a provincial node enables it.
 backups-writer = Written by
 backups-location = Location
-backups-newest = Newest instant
+backups-newest = Latest point in time
 backups-gaps = Gaps since the start
 backups-problem = Problem
 backups-status-hint = The node that writes the backup can show its gaps and the last drill, which this console cannot read. On its machine:

@@ -26,7 +26,7 @@ extract-spouse = The spouse
 extract-reference = Reference: { $reference }
 extract-revision = revision { $revision }
 extract-unverifiable = UNVERIFIABLE: no signed receipt could be obtained for this section, so it cannot be verified electronically.
-extract-issued = Read from the population register on { $time } by agency { $agency }
+extract-issued = Read from the population registry on { $time } by agency { $agency }
 extract-signature = (Signature and seal)
 
 ## The annex
@@ -39,7 +39,7 @@ check-code = QR code of the extract
 check-code-help = Click here and scan the code, or paste its digits.
 check-submit = Check
 check-unreadable = This is not the complete code of an extract. Scan it again.
-check-forged = NOT GENUINE: the register did not sign this code as it is. Do not accept the extract.
-check-genuine = The register signed the values below for agency { $agency } on { $time }, with the reference { $reference }.
+check-forged = NOT GENUINE: the registry did not sign this code as it is. Do not accept the extract.
+check-genuine = The registry signed the values below for agency { $agency } on { $time }, with the reference { $reference }.
 check-compare = Compare every value with the paper: what is not shown here is not attested. The record may have changed since then.
-check-not-current = These values were read from an earlier state of the register, and may have been out of date when they were signed.
+check-not-current = These values were read from an earlier state of the registry, and may have been out of date when they were signed.

@@ -1,31 +1,31 @@
 ## Uploading a list
 
-upload-introduction = The register is asked about each person of a list. You get the list back with a result for each value. Nothing in the register changes.
+upload-introduction = Each person in the list is compared with the registry. You get the list back with a result for each value. Nothing in the registry changes.
 upload-file = List
 upload-file-help = an Excel workbook, CSV or JSON, at most { $size }
 upload-submit = Read the columns
-upload-privacy = The file stays on this machine. It is deleted when you are done, and when the console ends.
+upload-privacy = The file stays on this machine. It is deleted when you are done, and when the console stops.
 upload-no-file = Choose a file first.
-upload-too-large = The file is larger than { $size }: divide it, or compare it with the command dancu check.
+upload-too-large = The file is larger than { $size }: split it, or compare it with the command dancu check.
 upload-truncated = The browser did not send the whole file: choose it again.
 upload-disk-error = The file cannot be kept on this machine: { $error }
 
 ## Comparing a list
 
-compare-title = Compare a list with the register
+compare-title = Compare a list with the registry
 compare-columns = Columns of the list
 compare-column = column
 compare-meaning = compared as
 compare-column-ignored = (not compared)
-compare-guess-warning = A wrong value counts as a wrong claim of your agency about this person.
-compare-start = Compare with the register
+compare-guess-warning = A wrong value counts as a failed verification attempt of your agency about this person.
+compare-start = Compare with the registry
 compare-other-list = Choose another list
 compare-progress = { $count } people are compared.
-compare-retrying = The register does not answer. It is asked again by itself, and nothing is lost.
+compare-retrying = The registry does not respond. The console retries automatically, and nothing is lost.
 compare-progress-label = Part of the list that was read
-compare-refresh = Show how far it is
+compare-refresh = Show the progress
 compare-cancel = Stop, and delete the list here
-compare-stopped = The list is not compared to its end.
+compare-stopped = The comparison is incomplete.
 compare-results-kept = Their results are kept.
 compare-resume = Continue
 compare-correct = Change the meaning of a column

@@ -25,15 +25,15 @@ population-edition-v34 = 34 provinces, since July 2025
 population-edition-v63 = 63 provinces, before
 population-show = Show
 population-whole-country = Whole country
-population-rounding = Published figures: people are counted by province, gender and five years of age, each count is rounded to tens, and one under 10 is left out. So small groups are missing in totals.
-population-incomplete = Some figures are missing: { $cause }
+population-rounding = Published statistics: people are counted by province, gender and five years of age, each count is rounded to tens, and one under 10 is left out. So small groups are missing in totals.
+population-incomplete = Some statistics are missing: { $cause }
 population-counting = The nodes are counting, and the page shows each figure as soon as it is there.
 population-records-read = Records read so far: { $count }
-population-exact-today = These are the exact figures of today. Published ones begin with the first day of the next month.
-population-total-today = The register has { $count } people today. Published figures begin with the first day of the next month.
+population-exact-today = These are today's exact counts. Published ones begin with the first day of the next month.
+population-total-today = The registry has { $count } people today. Published statistics begin with the first day of the next month.
 # $day is the message population-first-day.
 population-nothing-published = On { $day } no group had 10 people, so nothing is published of that day.
-population-exact-hint = Agencies with a licence for statistics get exact figures of any day:
+population-exact-hint = Agencies with the permission for statistics get exact counts for any day:
 population-present-province = { $province } (present province)
 
 ## Key statistics
@@ -56,7 +56,7 @@ map-in-thousands = Thousands of people
 
 ## Charts
 
-charts-no-data = no figures yet
+charts-no-data = no data yet
 charts-ages = Ages of men and women
 charts-unknown-gender = gender unknown: { $count }
 charts-births-and-deaths = Births and deaths

@@ -178,7 +178,7 @@ fn first_month_has_the_figures_of_today() {
     loaded.found.on_record = Some(1234);
     let [english, _] = loaded.pages();
     assert!(
-        english.contains("The register has 1,234 people today.") && !english.contains(".csv?"),
+        english.contains("The registry has 1,234 people today.") && !english.contains(".csv?"),
         "{english}"
     );
     let ages = loaded.choice.queries()[0];
@@ -287,6 +287,6 @@ async fn long_count_reports_its_progress_and_then_its_figures() {
     assert_eq!(found.answers.len(), queries.len() - 1);
     assert!(found.problem.as_ref().is_some_and(is_retryable));
     let [english, vietnamese] = PageData { choice, found }.pages();
-    assert!(english.starts_with("10 ") && english.contains("Some figures are missing: "), "{english}");
+    assert!(english.starts_with("10 ") && english.contains("Some statistics are missing: "), "{english}");
     assert!(english.contains("9,200,000") && vietnamese.contains("Chưa có đủ số liệu: "), "{vietnamese}");
 }

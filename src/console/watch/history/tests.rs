@@ -70,9 +70,9 @@ fn changes_are_noticed_once() {
         (5, "n1 is no longer a member"),
         (5, "n3 was restarted"),
         (4, "n3 is a new member"),
-        (4, "n1 answers again"),
+        (4, "n1 responds again"),
         (2, "n2 leads now"),
-        (2, "n1 no longer answers"),
+        (2, "n1 no longer responds"),
     ];
     assert_eq!(told, expected.map(|(at_ms, text)| (at_ms, text.to_owned())));
     assert_eq!(history.leader(), Some((2, Some(2))));

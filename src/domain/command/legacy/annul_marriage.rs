@@ -8,7 +8,7 @@ use crate::command::annul::annulment;
 use crate::command::drafts::Drafts;
 use crate::command::links::{is_link, linked, relation, remove};
 use crate::command::{Step, Stop, View, household, is_stated_spouse};
-use crate::level::STANDING;
+use crate::level::VERSION_4;
 
 const ONE: &str = "annul_marriage.one";
 const OTHER: &str = "annul_marriage.other";
@@ -35,7 +35,7 @@ pub(in crate::command) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Ann
     // Without the wedding in the spouse's history, the annulment would change only one of the two records.
     if theirs.is_none()
         && other != 0
-        && people.stamp.counters.level >= STANDING
+        && people.stamp.counters.level >= VERSION_4
         && begins_married(people.view, other, one)?
     {
         return Stop::rejected(ErrorReason::EventConflict, OTHER, api::ANNUL_MARRIAGE_NOT_RECORDED);
@@ -57,11 +57,11 @@ pub(in crate::command) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Ann
     Ok(())
 }
 
-/// The last marriage of a drafted person with a spouse. From [`STANDING`] on, this includes a marriage event that replaced the
+/// The last marriage of a drafted person with a spouse. From [`VERSION_4`] on, this includes a marriage event that replaced the
 /// spouse stated in an imported record, unless that marriage has ended: its annulment would revive the imported one.
 fn recorded<V: View>(people: &Drafts<'_, V>, uid: u64, spouse: u64) -> Step<V, Option<Wedding>> {
     let found = wedding(people.view, uid, spouse)?;
-    if found.is_some() || people.stamp.counters.level < STANDING {
+    if found.is_some() || people.stamp.counters.level < VERSION_4 {
         return Ok(found);
     }
     let is_linked = |person: &Person| linked(person, RelationKind::Spouse) == Some(spouse);

@@ -15,7 +15,7 @@ use crate::command::links::{date_marriage, is_link, link, linked, relation, remo
 use crate::command::marriage::{check_marriage_age, marriage_age, younger};
 use crate::command::{Step, Stop, View, checks, household, spouse};
 use crate::date::{self, surely_before};
-use crate::level::{CHANGES, MARRIAGE_DAYS, STANDING};
+use crate::level::{CHANGES, MARRIAGE_DAYS, VERSION_4};
 
 /// Records a marriage. The second person need not be registered. Recording the same marriage with another date corrects the date.
 pub(in crate::command) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage) -> Step<V> {
@@ -68,7 +68,7 @@ fn correct_marriage_date<V: View>(people: &mut Drafts<'_, V>, spouses: &[u64], o
     for &uid in spouses {
         let held = relation(people.get(uid), RelationKind::Spouse).and_then(|spouse| spouse.since);
         let document = people.source.map(|source| &source.document).filter(|document| !document.is_empty());
-        let is_new_document = level >= STANDING
+        let is_new_document = level >= VERSION_4
             && document
                 .is_some_and(|new| people.get(uid).provenance.iter().all(|held| held.document != *new));
         if is_new_document {
@@ -114,7 +114,7 @@ fn warn_of_other_marriages<V: View>(
 ) -> Step<V> {
     // The warnings reveal the marital status, which no other rule for a marriage of two registered people reads.
     let may_know = people.stamp.origin.licence.may_read(&[PersonField::MaritalStatus], "").is_ok();
-    if people.stamp.counters.level < STANDING || !may_know {
+    if people.stamp.counters.level < VERSION_4 || !may_know {
         return Ok(());
     }
     let (person, other) = (people.get(uid), other.map(|other| people.get(other)));
@@ -193,14 +193,14 @@ fn unregistered<V: View>(
 }
 
 /// Records a divorce. The request must identify both spouses if they are linked. It may omit a spouse who is only stated by a
-/// document, or not at all. From [`STANDING`] on, it may also identify a spouse whom the records allow but do not lead to.
+/// document, or not at all. From [`VERSION_4`] on, it may also identify a spouse whom the records allow but do not lead to.
 pub(in crate::command) fn divorce<V: View>(people: &mut Drafts<'_, V>, divorce: &Divorce) -> Step<V> {
     people.not_in_future(divorce.on.as_ref(), "divorce.on")?;
     let one = people.name(divorce.one.as_ref(), "divorce.one", "divorce.one")?;
     let stated = relation(people.get(one), RelationKind::Spouse).cloned();
     let mut spouse = spouse::registered(people, people.get(one))?;
-    let status_suffices =
-        people.stamp.counters.level >= STANDING && people.get(one).marital_status() == MaritalStatus::Married;
+    let status_suffices = people.stamp.counters.level >= VERSION_4
+        && people.get(one).marital_status() == MaritalStatus::Married;
     if stated.is_none() && spouse.is_none() && !status_suffices {
         return Stop::rejected(ErrorReason::EventConflict, "divorce.one", api::DIVORCE_NOT_MARRIED);
     }

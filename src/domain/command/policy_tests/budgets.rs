@@ -129,7 +129,7 @@ fn lifted_period_never_covers_later_attempts() {
 
 #[test]
 fn attempts_without_a_time_are_lifted_by_the_time_of_the_first() {
-    let register = &mut with_two_guesses(crate::level::STANDING - 1);
+    let register = &mut with_two_guesses(crate::level::VERSION_4 - 1);
     assert_eq!(
         [charge_at(register, 1000, 1, &[10]), charge_at(register, 2000, 1, &[11, 12])],
         [Some(1), None]

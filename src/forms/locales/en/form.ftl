@@ -1,16 +1,16 @@
 ## Mistakes in a form
 
-form-required = this is needed
-form-couple-required = both of the couple are needed
-form-conflict = this cannot go together with { $label }
-form-any-required = at least one of these is needed: { $labels }
+form-required = this is required
+form-couple-required = both spouses are required
+form-conflict = this cannot be combined with { $label }
+form-any-required = at least one of these is required: { $labels }
 form-invalid-date = expected a date that exists, as in 31/01/2026, 01/2026 or 2026
-form-invalid-person = expected a personal id of 12 digits or a CMND number of 9 digits
+form-invalid-person = expected a personal ID of 12 digits or a CMND number of 9 digits
 form-invalid-choice = expected one of the list
 
 ## Hints
 
-form-person-hint = personal id, CMND number or the QR code of a card; or a whole name to look up
+form-person-hint = personal ID, CMND number or the QR code of a card; or a full name to look up
 
 ## Values that conflict. A form drops the clause that names an option
 
@@ -19,7 +19,7 @@ conflict-partners = name two people: each has a record, or one has a name alone;
 
 ## Invalid values
 
-value-invalid-personal-id = expected a personal id of 12 digits
+value-invalid-personal-id = expected a personal ID of 12 digits
 value-invalid-gender = expected nam, nữ, male, female
 value-invalid-role = expected chủ hộ, vợ, chồng, con, bố, mẹ .. or head, spouse, child, parent ..
 value-invalid-place = expected a commune with its province, the name of a province before July 2025, or 3 digits, as in 001
@@ -27,7 +27,7 @@ value-invalid-place = expected a commune with its province, the name of a provin
 ## Remarks about a change
 
 change-destination = to { $unit }
-change-no-personal-id = The child gets no personal id, because no place of birth registration is named.
+change-no-personal-id = The child gets no personal ID, because no place of birth registration is named.
 change-no-kind = name one event: { $kinds }
 
 ## Groups of fields
@@ -48,7 +48,7 @@ group-household = Household
 
 ## What a newborn inherited
 
-inherited-title = Filled in by the register
+inherited-title = Filled in by the registry
 inherited-nothing = not recorded
 inherited-unreadable = The values that the child inherited could not be read. Please check the child's record.
 value-invalid-fact-number = must be a whole number from 1

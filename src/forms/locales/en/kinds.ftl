@@ -3,22 +3,22 @@
 part-reason-help = The mistake in words, for example "another person of this name"
 part-reason-label = The mistake in words
 part-reason-hint = for example "another person of this name"
-part-decision-help = The decision that takes it back, for example "12/2026/QĐ-UBND"
-part-decision-label = The decision that takes it back
+part-decision-help = The decision that annuls it, for example "12/2026/QĐ-UBND"
+part-decision-label = The decision that annuls it
 part-decision-hint = for example "12/2026/QĐ-UBND"
-part-role-help = The role towards a new head of the household; needed if the household has one
-part-role-label = The role towards a new head of the household; needed if the household has one
+part-role-help = The relationship to a new head of the household; needed if the household has one
+part-role-label = The relationship to a new head of the household; needed if the household has one
 part-stays-out-help = The person does not return to the household
 part-stays-out-label = The person does not return to the household
-part-place-help = Generate a personal id for this place of birth registration: a commune, a province or 3 digits
-part-place-label = Generate a personal id for this place of birth registration
+part-place-help = Generate a personal ID for this place of birth registration: a commune, a province or 3 digits
+part-place-label = Generate a personal ID for this place of birth registration
 part-place-hint = for example "phường Hoàn Kiếm, Hà Nội"; or a province, or 3 digits
 
 ## dancu event birth
 
 birth-title = Record a birth
-birth-name-help = The child's whole name: family, middle, given
-birth-name-label = The child's whole name
+birth-name-help = The child's full name: family, middle, given
+birth-name-label = The child's full name
 birth-name-hint = family, middle, given
 birth-born-help = The child's date of birth
 birth-born-label = The child's date of birth
@@ -50,7 +50,7 @@ birth-document-hint = for example "GKS 12/2026"
 ## dancu event death
 
 death-title = Record a death, or that a person is missing
-death-id-help = The person who is dead or missing: a personal id, a CMND number or uid=NUMBER
+death-id-help = The person who is dead or missing: a personal ID, a CMND number or uid=NUMBER
 death-id-label = The person who is dead or missing
 death-on-help = The day of the death or disappearance [default: today]
 death-on-label = The day of the death or disappearance
@@ -63,9 +63,9 @@ death-document-hint = for example "TLKT 12/2026"
 ## dancu event marriage
 
 marriage-title = Record a marriage
-marriage-one-help = The man of the couple: a personal id, a CMND number or uid=NUMBER
+marriage-one-help = The man of the couple: a personal ID, a CMND number or uid=NUMBER
 marriage-one-label = The man of the couple
-marriage-other-help = The woman of the couple: a personal id, a CMND number or uid=NUMBER
+marriage-other-help = The woman of the couple: a personal ID, a CMND number or uid=NUMBER
 marriage-other-label = The woman of the couple
 marriage-unregistered-help = The name of the one who has no record
 marriage-unregistered-label = The name of the one who has no record
@@ -78,27 +78,27 @@ marriage-document-hint = for example "GCNKH 12/2026"
 ## dancu event divorce
 
 divorce-title = Record a divorce
-divorce-one-help = The former husband: a personal id, a CMND number or uid=NUMBER
+divorce-one-help = The former husband: a personal ID, a CMND number or uid=NUMBER
 divorce-one-label = The former husband
-divorce-other-help = The former wife: a personal id, a CMND number or uid=NUMBER
+divorce-other-help = The former wife: a personal ID, a CMND number or uid=NUMBER
 divorce-other-label = The former wife
-divorce-on-help = The day on which the judgement took effect
-divorce-on-label = The day on which the judgement took effect
-divorce-document-help = The judgement, for example "12/2026/QĐST-HNGĐ"
-divorce-document-label = The judgement
+divorce-on-help = The day on which the judgment took effect
+divorce-on-label = The day on which the judgment took effect
+divorce-document-help = The judgment, for example "12/2026/QĐST-HNGĐ"
+divorce-document-label = The judgment
 divorce-document-hint = for example "12/2026/QĐST-HNGĐ"
 
 ## dancu event adoption
 
 adoption-title = Record an adoption
-adoption-child-help = The adopted child: a personal id, a CMND number or uid=NUMBER
+adoption-child-help = The adopted child: a personal ID, a CMND number or uid=NUMBER
 adoption-child-label = The adopted child
 adoption-mother-help = The adoptive mother
 adoption-mother-label = The adoptive mother
 adoption-father-help = The adoptive father
 adoption-father-label = The adoptive father
-adoption-name-help = The child's new whole name, if it changes
-adoption-name-label = The child's new whole name, if it changes
+adoption-name-help = The child's new full name, if it changes
+adoption-name-label = The child's new full name, if it changes
 adoption-document-help = The document that proves the adoption, for example "GCNNCN 12/2026"
 adoption-document-label = The document that proves the adoption
 adoption-document-hint = for example "GCNNCN 12/2026"
@@ -116,9 +116,9 @@ move-kind-label = The kind of residence
 move-household-incomplete = a residence file was entered, so the role of everybody who moves is needed
 move-household-help = The residence file of the household that they join or found
 move-household-label = The residence file of the household that they join or found
-move-role-incomplete = a role towards the head of the household was chosen, so the number of the residence file is needed
-move-role-help = The role towards the head of the household; one for each --id, in the same order
-move-role-label = The role towards the head of the household
+move-role-incomplete = a relationship to the head of the household was chosen, so the number of the residence file is needed
+move-role-help = The relationship to the head of the household; one for each --id, in the same order
+move-role-label = The relationship to the head of the household
 move-since-help = The day on which a permanent move took effect [default: today], or the first day of a temporary residence
 move-since-label = The day on which the move took effect
 move-since-hint = today, if left empty for a permanent residence; for a temporary residence, its first day
@@ -131,10 +131,10 @@ move-document-hint = for example "CT08 12/2026"
 ## dancu event correct
 
 correct-title = Correct a name, gender or birth date
-correct-id-help = The person whose record is corrected: a personal id, a CMND number or uid=NUMBER
+correct-id-help = The person whose record is corrected: a personal ID, a CMND number or uid=NUMBER
 correct-id-label = The person whose record is corrected
-correct-name-help = The correct whole name: family, middle, given
-correct-name-label = The correct whole name
+correct-name-help = The correct full name: family, middle, given
+correct-name-label = The correct full name
 correct-name-hint = family, middle, given
 correct-gender-help = The correct gender
 correct-gender-label = The correct gender
@@ -146,73 +146,73 @@ correct-document-hint = for example "TLCC 12/2026"
 
 ## dancu event number
 
-number-title = Issue a personal id to a person who has none
-number-id-help = The person who has no personal id: a CMND number or uid=NUMBER
-number-id-label = The person who has no personal id
+number-title = Issue a personal ID to a person who has none
+number-id-help = The person who has no personal ID: a CMND number or uid=NUMBER
+number-id-label = The person who has no personal ID
 number-place-help = The place of birth registration: a commune, a province or 3 digits
 number-place-label = The place of birth registration
 number-place-hint = for example "phường Hoàn Kiếm, Hà Nội"; or a province, or 3 digits
 
 ## dancu event contact
 
-contact-title = Change telephone numbers and mail addresses
-contact-id-help = The person whose contacts change: a personal id, a CMND number or uid=NUMBER
+contact-title = Change telephone numbers and email addresses
+contact-id-help = The person whose contacts change: a personal ID, a CMND number or uid=NUMBER
 contact-id-label = The person whose contacts change
 contact-phone-help = All telephone numbers of the person: separated by commas
 contact-phone-label = All telephone numbers of the person
 contact-phone-hint = separated by commas
-contact-email-help = All mail addresses of the person: separated by commas
-contact-email-label = All mail addresses of the person
+contact-email-help = All email addresses of the person: separated by commas
+contact-email-label = All email addresses of the person
 contact-email-hint = separated by commas
 
 ## dancu event merge
 
 merge-title = Merge two records of one person
-merge-keep-help = The record that stays: a personal id, a CMND number or uid=NUMBER
+merge-keep-help = The record that stays: a personal ID, a CMND number or uid=NUMBER
 merge-keep-label = The record that stays
-merge-duplicate-help = The duplicate, of which only the numbers, documents and family links are taken over: a personal id, a CMND number or uid=NUMBER
+merge-duplicate-help = The duplicate, of which only the numbers, documents and family links are taken over: a personal ID, a CMND number or uid=NUMBER
 merge-duplicate-label = The duplicate, whose numbers then lead to the other record
 
 ## dancu event annul-death
 
-annul-death-title = Take back a death, or that a person is missing
-annul-death-id-help = The person who is alive: a personal id, a CMND number or uid=NUMBER
+annul-death-title = Annul a death, or a declaration that a person is missing
+annul-death-id-help = The person who is alive: a personal ID, a CMND number or uid=NUMBER
 annul-death-id-label = The person who is alive
 annul-death-missing-help = The person was recorded as missing, not as dead
 annul-death-missing-label = The person was recorded as missing, not as dead
 
 ## dancu event annul-marriage
 
-annul-marriage-title = Take back a marriage
-annul-marriage-one-help = The man of the couple: a personal id, a CMND number or uid=NUMBER
+annul-marriage-title = Annul a marriage
+annul-marriage-one-help = The man of the couple: a personal ID, a CMND number or uid=NUMBER
 annul-marriage-one-label = The man of the couple
-annul-marriage-other-help = The woman of the couple: a personal id, a CMND number or uid=NUMBER
+annul-marriage-other-help = The woman of the couple: a personal ID, a CMND number or uid=NUMBER
 annul-marriage-other-label = The woman of the couple
 
 ## dancu event annul-merge
 
 annul-merge-title = Separate two records that were merged by mistake
-annul-merge-duplicate-help = The record that was merged into another: a personal id that it had, or uid=NUMBER
+annul-merge-duplicate-help = The record that was merged into another: a personal ID that it had, or uid=NUMBER
 annul-merge-duplicate-label = The record that was merged into another
 
 ## dancu event revive-number
 
-revive-number-title = Put a cancelled personal id back into use
-revive-number-number-help = The cancelled personal id: 12 digits
-revive-number-number-label = The cancelled personal id
+revive-number-title = Put a cancelled personal ID back into use
+revive-number-number-help = The cancelled personal ID: 12 digits
+revive-number-number-label = The cancelled personal ID
 revive-number-number-hint = 12 digits
-revive-number-replace-help = Cancel the personal id that the person has now
-revive-number-replace-label = Cancel the personal id that the person has now
+revive-number-replace-help = Cancel the personal ID that the person has now
+revive-number-replace-label = Cancel the personal ID that the person has now
 
 ## Events and annulments of facts
 
-part-person-help = The person: a personal id, a CMND number or uid=NUMBER
+part-person-help = The person: a personal ID, a CMND number or uid=NUMBER
 part-person-label = The person
-part-child-help = The child: a personal id, a CMND number or uid=NUMBER
+part-child-help = The child: a personal ID, a CMND number or uid=NUMBER
 part-child-label = The child
-part-mother-help = The mother: a personal id, a CMND number or uid=NUMBER
+part-mother-help = The mother: a personal ID, a CMND number or uid=NUMBER
 part-mother-label = The mother
-part-father-help = The father: a personal id, a CMND number or uid=NUMBER
+part-father-help = The father: a personal ID, a CMND number or uid=NUMBER
 part-father-label = The father
 part-on-help = The day on which it took effect: 31/01/2026 or 2026-01-31
 part-on-label = The day on which it took effect

@@ -183,8 +183,8 @@ impl Mapping {
             let short = |digits: usize| shown.digits[digits] > 0;
             let codes = Codes {
                 level: Codes::level_of(&column.name),
-                torn: short(1) || short(4),
-                bare: short(5) && shown.with_zero == 0,
+                has_incomplete: short(1) || short(4),
+                lacks_leading_zero: short(5) && shown.with_zero == 0,
             };
             column.reader.survey(codes);
             let stated = column.reader.dates().into_iter().flatten().find_map(|pattern| Order::of(pattern));

@@ -175,7 +175,7 @@ fn tables_are_found_in_every_usual_format() {
     let expected = [id("001191000096"), json!("6 cells instead of 5")];
     check("people.csv", moved.as_bytes(), &format!("ignored = [\"Ghi chú\"]\n{USUAL}"), &expected);
     let untitled = read("people.csv", format!("{TITLES},\n{person},x\n").as_bytes(), USUAL);
-    assert!(untitled.is_err_and(|why| why.contains("column 5 of the file has no title")));
+    assert!(untitled.is_err_and(|why| why.contains("column 5 of the file has no header")));
     let endless = read("people.csv", &vec![0; 5 << 20], USUAL);
     assert!(endless.is_err_and(|why| why.contains("one line of several megabytes")));
     let month_first = plain.replace("17/05", "05/17");
@@ -203,10 +203,10 @@ fn json_is_read_in_each_layout() {
     );
     assert!(read("people.txt", b"a,b\n1,2\n", "").is_err_and(|why| why.contains("--mapping")));
     let garbled = format!("{one}").replace("Một", "Haûi");
-    check("people.json", garbled.as_bytes(), "", &[json!("birth_name.given: the letters are in VNI")]);
+    check("people.json", garbled.as_bytes(), "", &[json!("birth_name.given: the text is in VNI")]);
     let mother =
         format!("{one}").replacen('{', "{\"relations\":[{\"kind\":\"mother\",\"name\":\"Haûi\"}],", 1);
-    check("people.json", mother.as_bytes(), "", &[json!("relations[0].name: the letters are in VNI")]);
+    check("people.json", mother.as_bytes(), "", &[json!("relations[0].name: the text is in VNI")]);
 }
 
 #[test]
@@ -234,7 +234,7 @@ fn usual_spellings_of_people() {
         001190000004,Trần Thị Tư,1990,,1\n";
     let gender = |word: &str| json!({ "/gender": word });
     let expected =
-        [gender("male"), gender("female"), json!("another one say different"), json!("Nữ: expected")];
+        [gender("male"), gender("female"), json!("another one disagree about"), json!("Nữ: expected")];
     check("people.csv", rows.as_bytes(), marks, &expected);
 
     let card = "delimiter = \"|\"\ndates = [\"ddmmyyyy\"]\n[columns]\n\"CCCD\" = \"personal_id\"\n\"Họ tên\" = \"birth_name\"\n\

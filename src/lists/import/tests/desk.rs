@@ -254,7 +254,7 @@ fn encrypted_workbook_is_not_reported_as_office_97() {
     for name in ["people.xlsx", "people.xlsm"] {
         let refused = read(name, &office("EncryptedPackage"), USUAL);
         assert!(
-            refused.is_err_and(|why| why.contains("opens with a password: save it without one")),
+            refused.is_err_and(|why| why.contains("is protected by a password: save it without one")),
             "{name}"
         );
     }
@@ -309,7 +309,7 @@ fn year_in_a_gender_column_sets_birth_date_and_gender() {
     check_guessed(
         "people.csv",
         both.as_bytes(),
-        &[json!("another one say different"), person("1960", "male")],
+        &[json!("another one disagree about"), person("1960", "male")],
     );
 }
 

@@ -156,7 +156,7 @@ pub fn two_digits(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Removes separators and trailing signs from digits; other text stays unchanged.
+/// Removes the separators from a number that consists of groups of digits; other text stays unchanged.
 fn plain(text: &str) -> Result<Cow<'_, str>, Message> {
     let text = expanded(text)?;
     let groups = text
@@ -192,9 +192,9 @@ pub struct Codes {
     /// The length of the codes, if the column header specifies the level: 2, 3 or 5 digits.
     pub level: Option<usize>,
     /// Whether some codes are incomplete: no unit has that many digits.
-    pub torn: bool,
+    pub has_incomplete: bool,
     /// Whether some codes have five digits, and none begins with 0.
-    pub bare: bool,
+    pub lacks_leading_zero: bool,
 }
 
 impl Codes {
@@ -217,7 +217,7 @@ impl Codes {
             !text.bytes().all(|byte| byte.is_ascii_digit()) || text.starts_with('0') || text.len() >= 5;
         let doubtful = match self.level {
             Some(level) => level != text.len(),
-            None => self.torn || self.bare || matches!(text.len(), 1 | 4),
+            None => self.has_incomplete || self.lacks_leading_zero || matches!(text.len(), 1 | 4),
         };
         if whole || !doubtful {
             return Ok(Cow::Borrowed(text));
@@ -297,7 +297,7 @@ mod tests {
     #[test]
     fn code_without_leading_zeros_is_never_mistaken() {
         let communes = Codes { level: Codes::level_of("Mã xã"), ..Codes::default() };
-        let unnamed = Codes { torn: true, ..Codes::default() };
+        let unnamed = Codes { has_incomplete: true, ..Codes::default() };
         for (codes, text, strict, lenient) in [
             (communes, "97", "!", "00097"),
             (communes, "1", "!", "00001"),

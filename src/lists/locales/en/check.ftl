@@ -1,7 +1,7 @@
 ## Help
 
 help-check-list = The list: a workbook, CSV, or JSON, as for `dancu import`
-help-check-mapping = Says what the columns of a table are, as for `dancu import` [default: their titles]
+help-check-mapping = Maps the columns of a table to fields, as for `dancu import` [default: by their headers]
 help-check-output = The copy with the verdicts: .xlsx, .csv or .ndjson [default: LIST.checked in the format of the list]
 
 ## Progress and failures
@@ -9,9 +9,9 @@ help-check-output = The copy with the verdicts: .xlsx, .csv or .ndjson [default:
 check-progress = { $people } people
 check-resumable = { $people } people are checked: the same command continues
 check-not-a-file = { $file }: the list is read twice: save it as a file
-check-output-is-list = --output names the list itself: name another file
-check-output-format = { $file }: name a file that ends with .xlsm, .xlsx, .csv or .ndjson
-check-locked = another command checks this list: wait until it ends
+check-output-is-list = --output is the list itself: specify another file
+check-output-format = { $file }: specify a file that ends with .xlsm, .xlsx, .csv or .ndjson
+check-locked = another command is checking this list: wait until it finishes
 
 ## The summary
 

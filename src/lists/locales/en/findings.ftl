@@ -3,7 +3,7 @@
 ## The account of sheets and columns
 
 account-header-letter = COLUMN
-account-header-title = TITLE
+account-header-title = HEADER
 account-header-meaning = COMPARED WITH
 account-sheet = Sheet "{ $sheet }": { $text }
 account-rows = The header ends in line { $line }. Rows of people: { $count }.
@@ -32,7 +32,7 @@ check-lines-missed = These lines may list people who were NOT CHECKED: { $lines 
 check-repeats = Rows that share a number or repeat a person: { $count }.
 check-repeats-truncated = These are the first; the copy marks them all.
 check-stopped = The check stopped after { $checked } rows: in { $mismatches } of the last { $rows } that were compared, the number belongs to somebody with another name or birth date. A column has probably shifted against the others. Each mismatch uses up the agency's guess budget for that person.
-check-stopped-advice = Correct the list or, if it is right, repeat the command with --keep-going.
+check-stopped-advice = Correct the list or, if it is right, rerun the command with --keep-going.
 help-check-keep-going = Continue although nearly every row mismatches; this uses up guess budgets
 
 ## Reasons for a result
@@ -43,8 +43,8 @@ reason-name-or-number = the holder of the number has another name: the name is w
 reason-namesake-with-other-number = a person with this name and birth date has another number
 reason-namesake-of-other-gender = check the gender: a person with this name and birth date is registered with the other one
 reason-namesake-with-other-birth-date = check the birth date: a person with this name is registered with a slightly different one
-reason-several-namesakes = several people have this name and birth date: add the personal id or the address
-reason-unconfirmed-namesake = somebody has this name, but the other cells do not confirm that it is this person: add the personal id
+reason-several-namesakes = several people have this name and birth date: add the personal ID or the address
+reason-unconfirmed-namesake = somebody has this name, but the other cells do not confirm that it is this person: add the personal ID
 reason-not-searched = no search by name was possible
 reason-only-own-provinces = the agency sees only the people of its own provinces, so the person may be registered elsewhere
 reason-shared-number = another person in the list has the same number

@@ -2,19 +2,19 @@
 
 help-import-example = An example of a mapping:
 import-invalid-name = expected 1 to 28 characters of printable ASCII without spaces
-import-rejects-is-input = --rejects names a file that is read: its content would be lost; name another
-import-apply-without-policy = --apply writes what --existing fill or --existing replace has shown: say which
-import-report-unwritable = cannot write { $file }: { $error }. Name another file with --rejects
+import-rejects-is-input = --rejects is an input file, whose content would be lost: specify another
+import-apply-without-policy = --apply writes what --existing fill or --existing replace has shown: specify which
+import-report-unwritable = cannot write { $file }: { $error }. Specify another file with --rejects
 
 ## Progress
 
 import-progress = { $people } people, { $rate }/s
 import-progress-remaining = { $status }, { $time } left
-import-stopping = stopping after the answers to sent people
+import-stopping = stopping after the responses to pending requests
 
 ## After a failure
 
-import-fix-and-rerun = { $people } people were processed before that and are safe. Mend that, then run the command again: no person is added twice.
+import-fix-and-rerun = { $people } people were processed before that and are safe. Fix that, then run the command again: no person is added twice.
 import-rerun = { $people } people were processed before that and are safe. Run the same command again to continue: no person is added twice.
 import-nothing-written = Nothing was written.
 
@@ -23,7 +23,7 @@ import-nothing-written = Nothing was written.
 # $rejects is one of the messages summary-rejects-*. $skipped is empty, or has summary-skipped or summary-left-out, each after a comma.
 summary-checked = { $people } people are well-formed ({ $normalized } after NFC), { $rejects }{ $skipped }; nothing was sent
 # $rejects and $skipped are as above. $changed is empty, or summary-changed after a comma.
-summary-imported = { $people } people in { $seconds } s ({ $rate }/s): { $created } created, { $existing } there already{ $changed }, { $normalized } normalised to NFC, { $rejects }{ $skipped }; revision { $revision }
+summary-imported = { $people } people in { $seconds } s ({ $rate }/s): { $created } created, { $existing } there already{ $changed }, { $normalized } normalized to NFC, { $rejects }{ $skipped }; revision { $revision }
 summary-stopped = Stopped at { $people }; run the same command again to continue. { $cause }
 summary-rejects-none = none rejected
 summary-rejects-listed = { $count } REJECTED (see { $file })

@@ -21,9 +21,9 @@ mapping-answer-without-column = the mapping has an answer for { $column }, but t
 ## Mappings that do not match the table
 
 header-missing-column = the header of the file, its line { $line }, has no column { $column }
-header-several-untitled = several columns without a title have content: give them titles
+header-several-untitled = several columns without a header have content: give them headers
 header-duplicate-column = the header of the file names column { $column } twice: the second one is "{ $name } [2]" here
-header-unmapped-untitled = column { $position } of the file has no title and is not empty: map it as "", or list "" as ignored
+header-unmapped-untitled = column { $position } of the file has no header and is not empty: map it as "", or list "" as ignored
 header-unmapped-column = the header of the file, its line { $line }, has a column { $column }: map it, or list it as ignored
 header-unmapped-columns = the header of the file, its line { $line }, has columns { $columns }: map them, or list them as ignored
 column-day-first = column { $column }: its dates have the day first: say dates = [{ $pattern }]
@@ -32,8 +32,8 @@ column-swapped-dates = a spreadsheet with the settings of another country exchan
 
 ## The result of inferring a mapping
 
-inferred-existing-file = By { $mapping }, which was there; import it with: { $command }
-inferred-review = { $mapping } says so: look it over and correct it. Then import the file with: { $command }
+inferred-existing-file = Read with the existing mapping { $mapping }; import it with: { $command }
+inferred-review = This is in { $mapping }: review and correct it. Then import the file with: { $command }
 inferred-header-column = COLUMN
 inferred-header-field = IS
 inferred-header-format = MASKED AS (9: A DIGIT)
@@ -44,12 +44,12 @@ inferred-no-province-brief = some rows name no province
 
 ## Comments in a generated mapping file. Each must stay on one line.
 
-template-title = The columns of { $file }, recognised by their titles. Review and correct this file, then use it for the import.
+template-title = The columns of { $file }, recognized by their headers. Review and correct this file, then use it for the import.
 template-see-help = dancu import --help shows all that a mapping can say.
 template-ignored = Columns that are not imported.
 template-undecided = Nothing is imported until this list is empty. Move each column to `[columns]` or to `ignored`.
 template-constants = The same in every row that has something for it.
 template-sheets = These sheets list people. Remove those that are not to be imported.
-template-hidden-rows = Some rows are hidden in the sheet. To leave them out, take away the first sign here:
-template-struck-out-rows = Some rows are struck through in the sheet. To leave them out, take away the first sign here:
+template-hidden-rows = Some rows are hidden in the sheet. To leave them out, uncomment this line:
+template-struck-out-rows = Some rows are struck through in the sheet. To leave them out, uncomment this line:
 template-lost-zeros = A spreadsheet removed the leading zeros of numbers: they are restored.

@@ -8,25 +8,25 @@ row-cell-count = { $found } cells instead of { $expected }: a delimiter is missi
 
 ## Invalid people
 
-row-conflicting-columns = this column and another one say different things of { $field }: mark one of them
+row-conflicting-columns = this column and another one disagree about { $field }: mark one of them
 row-placeholder-number = stands for a number that the person does not have: leave it out
 row-issued-in-future = must not lie in the future
 row-no-gender = the table has no column for the gender, and the row has no personal ID that encodes it: add either
-row-too-many-unnumbered = an import takes { $max } people without a personal id: divide the file
-row-duplicate-unnumbered = an earlier line has a person with the same name, birth date and gender, and neither has a personal id: add the ids, or this person by dancu person create
+row-too-many-unnumbered = an import takes { $max } people without a personal ID: divide the file
+row-duplicate-unnumbered = an earlier line has a person with the same name, birth date and gender, and neither has a personal ID: add the ids, or this person by dancu person create
 
 ## People who are registered already
 
 registered-number-canceled = this number was cancelled, and the person has another one now
-registered-ambiguous = several registered people have this name, birth date and gender, and nothing distinguishes them: add the personal id, or this person by dancu person create
+registered-ambiguous = several registered people have this name, birth date and gender, and nothing distinguishes them: add the personal ID, or this person by dancu person create
 registered-unreadable = this person is registered already, with other particulars that cannot be shown
 registered-differs = this person is registered already, with another { $fields }: --existing fill or replace updates the record, and shows it first
 registered-namesake = { $cause }; if it is another person of this name, birth date and gender, add this one by dancu person create
 
 ## Remarks on values that are not imported as written
 
-remark-hidden-row = hidden in the sheet, as by a filter, and imported all the same: hidden_rows = false in the mapping leaves them out
-remark-struck-out-row = struck through in the sheet, and imported all the same: struck_out_rows = false in the mapping leaves them out
+remark-hidden-row = hidden in the sheet, as by a filter, but imported anyway: hidden_rows = false in the mapping leaves them out
+remark-struck-out-row = struck through in the sheet, but imported anyway: struck_out_rows = false in the mapping leaves them out
 remark-unknown-commune = names no known commune: only the province, or the district of before July 2025, is taken as its unit
 remark-unit-conflict = names another unit than the code beside it, which is taken
 remark-role-without-household = a role without the number of the household: it is not taken

@@ -24,7 +24,7 @@ date-year-stored-as-day = a year in a cell for dates, which makes it a day of 19
 date-foreign-midnight = this time of day is midnight of the next day in another time zone: save the column as dates
 date-invalid-time = a time of day that cannot be read: save the column as dates
 date-named-time-zone = a time in a time zone with a name: save the column as dates
-date-foreign-instant = an instant of another time zone, and no day: save the column as dates
+date-foreign-instant = a time in another time zone, not a date: save the column as dates
 
 ## Numbers
 
@@ -38,10 +38,10 @@ number-unknown-province = { $kind } has { $expected } digits and this one { $fou
 number-phone-prefix = a telephone number begins with 0 or +: { $cause }
 number-household-without-digits = the number of a household has digits: leave the cell empty if there is none
 number-several = the cell has several numbers: keep only that of this person
-number-kind-personal-id = a personal id
+number-kind-personal-id = a personal ID
 number-kind-old-id = a CMND number
 number-kind-card = the card's number
-number-kind-driving-license = a driving licence's number
+number-kind-driving-license = a driving license's number
 number-kind-social-insurance = a social insurance number
 number-kind-tax-code = a tax code
 

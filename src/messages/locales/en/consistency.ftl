@@ -8,7 +8,7 @@ rule-widowed = is married to somebody who died, or married and dead
 rule-parent = is not younger than a parent
 rule-two-heads = lives in a household with several heads
 rule-role = is recorded as the spouse of the head, and not married to them
-rule-paper = has a paper from before the birth
+rule-paper = has a document from before the birth
 rule-stay-twice = has the same temporary residence twice
 rule-buried = is dead and belongs to a household
 

@@ -3,7 +3,7 @@
 ## Why the result is undetermined, or how it was reached
 
 note-birth-date-imprecise = the record's birth date is too imprecise to decide
-note-name-parts-joined = compared together with the neighbouring parts, because the register divides the name elsewhere
+note-name-parts-joined = compared together with the neighboring parts, because the registry divides the name elsewhere
 note-unit-undetermined = undetermined: the record's unit is larger than the claimed one, was split, or is not on the official list
 note-age-in-future = the date is in the future: this says nothing about the age today
 note-no-address-detail = the record has no detail of this address: claim the unit alone

@@ -2,9 +2,9 @@
 
 ## Agencies and purposes
 
-agency-not-licensed = no agency of this id is licensed: an operator puts it with "dancu policy apply"
-agency-not-found = no agency of this id is licensed
-agency-is-suspended = the agency is suspended: it learns and changes nothing until an operator ends that
+agency-not-licensed = no agency has this ID: an operator adds it with "dancu policy apply"
+agency-not-found = no agency has this ID
+agency-is-suspended = the agency is suspended: it can neither read nor write until an operator resumes it
 # $cause is one of the seven messages below.
 uncovered-call = { $cause }: `dancu policy explain` shows what each covers
 uncovered-no-policy = this agency has no policy
@@ -23,18 +23,18 @@ denied-verify = the agency's policies do not let it verify { $attribute } { $cau
 denied-verify-all = the agency's policies let it verify none of these attributes { $cause }
 denied-whole-record = a whole record holds { $field }, which the agency's policies do not let it read { $cause }. ReadPersonAttributes reads the permitted fields
 denied-operation = the agency's policies do not permit { $operation } { $cause }
-denied-credential-type = the agency's policies are not about papers of the kind { $credential_type } { $cause }
+denied-credential-type = the agency's policies do not cover documents of the kind { $credential_type } { $cause }
 denied-because-purpose = for this purpose
 denied-because-consent = with this consent
 denied-because-legal-basis = on this legal basis: context.legal_basis must be one that its policy is for
 denied-because-procedure = without the procedure that its policy is for: name it in context.procedure_code
 # Replaces the reason for a rejected write if the agency may not know it.
-denied-rejection-reason = the register holds something that speaks against this write. Why is for agencies that may read { $fields }, and this one may not for this purpose. The refusal is on record for these people and counts as a wrong claim about them
+denied-rejection-reason = this write conflicts with the registry. The reason is shown only to agencies that may read { $fields }, which this one may not for this purpose. The rejection is recorded for these people and counts as a failed verification attempt about them
 
 ## Tokens
 
 token-uid-not-allowed = the agency knows people by tokens, and names nobody by uid
-token-not-found = no token of this agency: it is mistyped, another agency's, or of a licence that has ended
+token-not-found = not a token of this agency: it is mistyped, belongs to another agency, or was issued under a permission that has ended
 
 ## Consents
 

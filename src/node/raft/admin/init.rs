@@ -65,7 +65,7 @@ impl Node {
         let name = self.member().name;
         let identity = Identity { cluster_id: String::new(), node_id: 0, name: name.clone() };
         let me = Me::new(identity, self.tls.clone());
-        let asked = addresses.iter().map(|address| ask(&me, To::stranger(address), ""));
+        let asked = addresses.iter().map(|address| ask(&me, To::unknown(address), ""));
         let answers = try_join_all(asked).await?;
         let listed = addresses.iter().zip(&answers).map(|(address, answer)| described(answer, address));
         let listed = listed.collect::<Result<Vec<_>, _>>()?;
@@ -157,7 +157,7 @@ impl Node {
         let raise = AdminRequest { op: Some(admin_request::Op::Raise(RaiseLevelRequest {})) };
         while let Err(error) = self.admin(raise.clone(), deadline).await {
             if Instant::now() >= deadline {
-                tracing::warn!(%error, "the new cluster is not at the highest level yet");
+                tracing::warn!(%error, "the new cluster is not at the highest cluster version yet");
                 return;
             }
             sleep(Duration::from_millis(50)).await;
@@ -167,7 +167,7 @@ impl Node {
 
 /// Why the node at this address rules out a new cluster; `None` if it has no cluster or is not running.
 async fn objection(me: &Me, address: &str) -> Option<String> {
-    if let Ok(answer) = timeout(KNOWN_PEER_TIMEOUT, ask(me, To::stranger(address), "")).await.ok()? {
+    if let Ok(answer) = timeout(KNOWN_PEER_TIMEOUT, ask(me, To::unknown(address), "")).await.ok()? {
         return answer.formed.then(|| format!("holds the data of cluster {}", answer.cluster_id));
     }
     let refusal = timeout(KNOWN_PEER_TIMEOUT, me.tls.as_ref()?.probe_peer(address, None)).await.ok()??;
@@ -197,7 +197,9 @@ fn first_members(listed: Vec<Member>, answers: &[AdoptResponse]) -> Result<Vec<M
     let clusters: BTreeSet<&str> =
         answers.iter().map(|a| a.cluster_id.as_str()).filter(|id| !id.is_empty()).collect();
     if clusters.len() > 1 {
-        return Err(state("these nodes already belong to different clusters; give them empty data folders"));
+        return Err(state(
+            "these nodes already belong to different clusters; give them empty data directories",
+        ));
     }
     let mut members = Vec::new();
     for (id, member) in (1..).zip(listed) {
@@ -243,13 +245,13 @@ impl Replica {
             let why = match answer {
                 Ok(Ok(_)) => return None,
                 Ok(Err(status)) => status.message().to_owned(),
-                Err(_) => "no answer in time".to_owned(),
+                Err(_) => "no response in time".to_owned(),
             };
             Some(format!("{} at {} ({why})", member.name, member.peer_address))
         });
         let missing: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
         let missing = match missing.is_empty() {
-            true => "all nodes answer, so there should be a leader soon".to_owned(),
+            true => "all nodes respond, so there should be a leader soon".to_owned(),
             false => format!("not reached by {}: {}", self.identity.name, missing.join(", ")),
         };
         Err(state(format!(

@@ -70,8 +70,14 @@ pub struct To<'a> {
 
 impl<'a> To<'a> {
     /// A node of which only the address is known.
-    pub fn stranger(address: &'a str) -> Self {
+    pub fn unknown(address: &'a str) -> Self {
         Self { id: 0, name: None, address }
+    }
+
+    /// The former name of [`Self::unknown`].
+    #[deprecated = "use `To::unknown`"]
+    pub fn stranger(address: &'a str) -> Self {
+        Self::unknown(address)
     }
 
     /// A member of the cluster.

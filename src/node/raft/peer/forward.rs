@@ -107,7 +107,7 @@ fn is_unsupported(broken: &Broken) -> bool {
 }
 
 fn unanswered(why: &str) -> ProposeError {
-    ProposeError::Unknown(format!("the leader did not answer: {why}"))
+    ProposeError::Unknown(format!("the leader did not respond: {why}"))
 }
 
 /// The leader's result as it is sent on the stream.
@@ -155,7 +155,7 @@ pub fn refusal(error: &ProposeError) -> Status {
     };
     match error {
         ProposeError::NotLeader(leader) => {
-            let mut status = stated(Status::failed_precondition("this node does not lead"));
+            let mut status = stated(Status::failed_precondition("this node is not the leader"));
             if let Some(id) = leader {
                 status.metadata_mut().insert(LEADER_HINT, (*id).into());
             }

@@ -369,11 +369,11 @@ impl Peer for PeerService {
     async fn admin(&self, request: Request<AdminRequest>) -> Result<Response<AdminResponse>, Status> {
         let (replica, _) = self.admit_member(&request)?.verified().await?;
         if !replica.leads() {
-            return Err(Status::failed_precondition("this node does not lead"));
+            return Err(Status::failed_precondition("this node is not the leader"));
         }
         match replica.lead_admin(request.get_ref()).await {
             Ok(Some(response)) => Ok(Response::new(response)),
-            Ok(None) => Err(Status::failed_precondition("this node no longer leads")),
+            Ok(None) => Err(Status::failed_precondition("this node is no longer the leader")),
             Err(error) => {
                 Ok(Response::new(AdminResponse { refused: error.to_string(), ..AdminResponse::default() }))
             }
@@ -405,7 +405,7 @@ impl Peer for PeerService {
     ) -> Result<Response<HoldLevelResponse>, Status> {
         let (replica, from) = self.admit_member(&request)?.verified().await?;
         let hold = request.into_inner().hold;
-        tracing::info!(from, hold, "an operator holds the level of the cluster, or ends that");
+        tracing::info!(from, hold, "an operator holds or releases the cluster version");
         let level = replica.hold_level(hold).await.map_err(fatal)?;
         Ok(Response::new(HoldLevelResponse { level }))
     }

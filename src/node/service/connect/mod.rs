@@ -71,7 +71,7 @@ pub(super) async fn answer(
     let (expects_continue, body) = (head.headers.contains_key(EXPECT), SharedBody::new(body));
     // hyper sends "100 Continue" only over HTTP/1.1. Most clients send the body anyway after a second.
     let mut response = if is_http_2 && expects_continue && !body.begins().await {
-        let why = "over HTTP/2 this server does not send 100 Continue: repeat the request without Expect";
+        let why = "over HTTP/2 this server does not send 100 Continue: retry the request without Expect";
         error::refusal(StatusCode::EXPECTATION_FAILED, why)
     } else {
         route(calls, connection, Request::from_parts(head, Body::new(body.clone())), arrived).await

@@ -101,7 +101,7 @@ impl AdminCall {
 
     /// Waits for the node until the deadline.
     async fn within<T>(&self, work: impl Future<Output = Result<T, Error>>) -> Result<T, Status> {
-        let late = "the operation may still be in progress: check the cluster's status before repeating it";
+        let late = "the operation may still be in progress: check the cluster's status before retrying";
         let done = timeout_at(self.deadline, work).await;
         Ok(done.unwrap_or_else(|_| Err(Error::Deadline(late.to_owned())))?)
     }

@@ -59,7 +59,7 @@ fn cluster_version(call: &Lookup) -> Result<u32, Status> {
 fn rejection(cause: NotIssued) -> Status {
     match cause {
         NotIssued::ClusterVersion { current } => {
-            let detail = api::ReceiptNeedsClusterVersion { needed: level::STANDING, current };
+            let detail = api::ReceiptNeedsClusterVersion { needed: level::VERSION_4, current };
             reject(ErrorReason::ReceiptUnavailable, "receipt", detail).into()
         }
         NotIssued::TooLarge { max_bytes } => {

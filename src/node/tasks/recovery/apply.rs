@@ -246,7 +246,7 @@ impl NewCluster {
             ..Fork::default()
         });
         lineage::write(data, &lineage)?;
-        self.dir.go_on_as(Identity { cluster_id: new_cluster_id(), ..identity })?;
+        self.dir.set_identity(Identity { cluster_id: new_cluster_id(), ..identity })?;
         Ok(lineage)
     }
 

@@ -70,13 +70,13 @@ pub async fn join(config: &NodeConfig, address: &str) -> Result<Joined, JoinErro
     let holder = Principal::node(&identity.name);
     let tls = config.peer_tls.as_deref().map(|dir| Tls::load(dir, Some(&holder))).transpose()?;
     let me = Me::new(identity, tls.map(Arc::new));
-    let asked = adopt(&me, To::stranger(address), "").await;
+    let asked = adopt(&me, To::unknown(address), "").await;
     let AdoptResponse { cluster_id, lineage, .. } = asked.map_err(|status| JoinError::Unreachable {
         address: address.to_owned(),
         why: status.message().to_owned(),
     })?;
     let config = config.clone();
-    let joining = machine::blocking(move || take_part(&config, cluster_id, &lineage.unwrap_or_default()));
+    let joining = machine::blocking(move || join_cluster(&config, cluster_id, &lineage.unwrap_or_default()));
     Ok(joining.await.map_err(|error| StorageError::stopped(error.to_string()))??)
 }
 
@@ -85,7 +85,7 @@ pub async fn join(config: &NodeConfig, address: &str) -> Result<Joined, JoinErro
 pub enum JoinError {
     /// The new cluster was unreachable.
     #[error(
-        "the node at {address} does not answer: {why}. Name the peer address of a node of the new cluster, which must run. Nothing \
+        "the node at {address} does not respond: {why}. Specify the peer address of a running node of the new cluster. Nothing \
          was changed"
     )]
     Unreachable {
@@ -102,7 +102,7 @@ pub enum JoinError {
 }
 
 /// Checks the node's history, then writes the new lineage and identity to its data directory.
-pub(super) fn take_part(
+pub(super) fn join_cluster(
     config: &NodeConfig,
     cluster_id: String,
     lineage: &Lineage,
@@ -123,14 +123,14 @@ pub(super) fn take_part(
     // The identity changes last. Until then the node still belongs to the old cluster.
     lineage::write(dir.path(), lineage)?;
     let identity = Identity { cluster_id, ..found.identity };
-    dir.go_on_as(identity.clone())?;
+    dir.set_identity(identity.clone())?;
     Ok(Joined { identity, lacks })
 }
 
 /// The number of entries of the lost cluster that a replica lacks; an error if its history differs.
 fn compare(fork: &Fork, found: &Survivor) -> Result<u64, String> {
-    let advice = "Nothing was changed. Keep a copy of the folder if these writes matter; then empty it, start the node and add it \
-                  with `dancu cluster add`";
+    let advice = "Nothing was changed. Keep a copy of the directory if these writes matter; then empty it, start the node and add \
+                  it with `dancu cluster add`";
     let Some(last) = fork.last else {
         return Err(format!("it is unknown where its cluster ended. {advice}"));
     };

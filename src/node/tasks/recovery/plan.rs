@@ -182,7 +182,7 @@ pub struct Plan<'a> {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NoPlan {
     /// No node was given.
-    #[error("name the data folders of stopped nodes, or files that `dancu recover look --json` wrote")]
+    #[error("specify the data directories of stopped nodes, or files that `dancu recover look --json` wrote")]
     Nothing,
     /// The nodes belong to different clusters.
     #[error(
@@ -209,7 +209,8 @@ pub enum NoPlan {
     },
     /// A quorum is still available.
     #[error(
-        "{}: these are a majority of the voters, so nothing is lost. Start them, and the cluster continues by itself. Nothing was changed",
+        "{}: these are a majority of the voters, so nothing is lost. Start them, and the cluster continues automatically. Nothing \
+         was changed",
         names.join(" and ")
     )]
     MajorityIsHere {

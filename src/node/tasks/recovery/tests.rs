@@ -14,7 +14,7 @@ use dancu_proto::store::{Batch, Blank, Command, Fork, NumberedMember, VoterSet};
 use dancu_runtime::config::Role;
 use dancu_testkit::fixtures::{context, plain_person};
 
-use super::joining::take_part;
+use super::joining::join_cluster;
 use super::*;
 use dancu_store::storage::log::{LogOptions, LogStore};
 use dancu_store::storage::state::{StateOptions, StateStore};
@@ -172,7 +172,7 @@ fn ended_at(index: u64) -> Lineage {
 }
 
 fn joined(data: &Path, lineage: &Lineage) -> Result<Joined, StorageError> {
-    take_part(&config(data), "new".to_owned(), lineage)
+    join_cluster(&config(data), "new".to_owned(), lineage)
 }
 
 /// Does nothing unless started by the test that kills it.

@@ -67,9 +67,7 @@ const RSA_BITS: usize = 2048;
 #[derive(Debug, thiserror::Error)]
 pub enum AuthorityError {
     /// The CA already exists.
-    #[error(
-        "{0} already exists: an authority is created only once. To create another one, use another folder"
-    )]
+    #[error("{0} already exists: a CA is created only once. To create another one, use another directory")]
     Exists(PathBuf),
     /// A file cannot be read or written.
     #[error("cannot use {path}: {source}{hint}")]
@@ -98,8 +96,8 @@ pub enum AuthorityError {
     },
     /// The CA has expired.
     #[error(
-        "the authority {path} expired on {ended}, and no certificate is valid longer than its authority: replace it \
-         (`dancu certs replace-authority`)"
+        "the CA {path} expired on {ended}, and no certificate is valid longer than its CA: replace it (`dancu certs \
+         replace-authority`)"
     )]
     Ended {
         /// Its certificate.

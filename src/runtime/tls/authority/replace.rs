@@ -77,13 +77,13 @@ impl Authority {
                 Self::open(root, circle)?.reissue_all(days).map(Some)
             }
             Step::Switch if previous.exists() => authority.reissue_all(days).map(Some),
-            Step::Switch => is_turn_of("no new authority is announced: the first step is announce"),
+            Step::Switch => is_turn_of("no new CA is announced: the first step is announce"),
             Step::Finish if next.exists() => {
-                is_turn_of("the new authority has signed nothing yet: the next step is switch")
+                is_turn_of("the new CA has signed nothing yet: the next step is switch")
             }
             Step::Finish if !previous.exists() => Ok(None),
             Step::Finish if authority.has_others()? => {
-                is_turn_of("some holders have certificates of the old authority: repeat the step switch")
+                is_turn_of("some nodes or clients have certificates of the old CA: repeat the step switch")
             }
             Step::Finish => authority.finish(&previous).map(|()| Some(Vec::new())),
         }

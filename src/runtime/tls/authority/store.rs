@@ -57,7 +57,7 @@ pub(super) fn create_directory(path: &Path) -> Result<()> {
 }
 
 pub(super) fn read(path: &Path) -> Result<String> {
-    let hint = ". `dancu certs init` creates the authorities, `dancu certs issue` a holder's certificate";
+    let hint = ". `dancu certs init` creates the CAs, and `dancu certs issue` a certificate";
     let text = files::read(path).and_then(|text| String::from_utf8(text).map_err(io::Error::other));
     text.map_err(|source| AuthorityError::File { path: path.to_owned(), source, hint })
 }

@@ -87,7 +87,10 @@ impl Disk {
             None if firsts.is_empty() => Mark::create(folder)?,
             None => {
                 let what = folder.display().to_string();
-                Err(StorageError::corrupt(what, "the mark is missing although there are records"))?
+                Err(StorageError::corrupt(
+                    what,
+                    "the durability watermark is missing although there are records",
+                ))?
             }
         };
         if firsts.is_empty() {

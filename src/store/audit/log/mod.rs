@@ -197,7 +197,7 @@ impl Writer {
             }
             Err(error) => {
                 self.metrics.audit_closed.set(1);
-                tracing::error!(%error, "the audit log cannot be written: this node no longer answers lookups");
+                tracing::error!(%error, "the audit log cannot be written: this node no longer serves reads");
                 let reason = error.to_string();
                 self.end(&reason, AuditError::from(error).is_full());
             }

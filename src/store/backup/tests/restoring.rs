@@ -196,7 +196,7 @@ async fn key_of_another_backup_and_a_missing_folder_are_refused() {
     let error = Source::find(&place, super::key(), None).await.unwrap_err().to_string();
     assert!(error.contains("does not open the backup") && error.contains(&key.public().id()), "{error}");
     let missing = Place::open(folder.path().join("nowhere").to_str().unwrap()).unwrap_err();
-    assert!(missing.to_string().contains("there is no such folder"), "{missing}");
+    assert!(missing.to_string().contains("there is no such directory"), "{missing}");
 }
 
 /// `backup_format_1.tar.gz` contains a backup written by release 0.2.0, and its key: a base backup with 20 people, and 10 more in

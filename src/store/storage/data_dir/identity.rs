@@ -140,7 +140,7 @@ mod tests {
             reach_level(tmp.path(), level).unwrap();
             assert_eq!(format(), expected, "level {level}");
         }
-        dir.go_on_as(identity()).unwrap();
+        dir.set_identity(identity()).unwrap();
         assert_eq!(format(), 3, "its content stays");
         drop(dir);
         assert_eq!(DataDir::open(tmp.path(), "a").unwrap().identity(), Some(identity()));

@@ -21,7 +21,9 @@ pub fn give_to_owner(path: &Path) -> Result<(), StorageError> {
     let path = fs::canonicalize(path).map_err(StorageError::io("look at", path))?;
     let owners = path.ancestors().filter_map(|folder| fs::metadata(folder).ok());
     match owners.map(|folder| (folder.uid(), folder.gid())).find(|(user, _)| *user != 0) {
-        Some(owner) => chown_recursively(&path, owner).map_err(StorageError::io("give to its owner", &path)),
+        Some(owner) => {
+            chown_recursively(&path, owner).map_err(StorageError::io("change the owner of", &path))
+        }
         None => Ok(()),
     }
 }

@@ -90,6 +90,6 @@ fn is_needed(db: &DB, number: u64) -> Result<bool, StorageError> {
 fn deleted(path: &Path) -> StorageError {
     StorageError::corrupt(
         format!("the write-ahead log {}", path.display()),
-        "another program deleted or replaced a file that is in use (exclude the data folder from log cleaners)",
+        "another program deleted or replaced a file that is in use (exclude the data directory from log cleaners)",
     )
 }

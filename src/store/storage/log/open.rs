@@ -105,7 +105,7 @@ fn new_mark(data: &Path, recovered: &Recovered) -> Result<Mark, StorageError> {
     if has_identity(data) || recovered.vote.is_some() || recovered.last.is_some() {
         return Err(StorageError::corrupt(
             format!("the log in {}", data.display()),
-            "its mark raft.mark is missing",
+            "its durability watermark raft.mark is missing",
         ));
     }
     Mark::create(data)

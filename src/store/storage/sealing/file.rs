@@ -241,17 +241,13 @@ fn unwrap(path: &Path, stored: &KeptKey, masters: &Masters) -> Result<[u8; KEY_L
         what: format!("{what} of the data keys in {shown}"),
         detail: format!(
             "{detail}. Nothing was changed, and nothing is lost: the encrypted data stays as it is. Set the right key as \
-             encryption.key_file or key_command (and, when it was replaced, the one before it as encryption.previous_key_file \
-             or previous_key_command), then \
-             start the node again. Is the key gone for good, remove this node from the cluster, empty its data folder and \
-             add it again: it copies everything from the others"
+             encryption.key_file or key_command (and, when it was replaced, the one before it as encryption.previous_key_file or \
+             previous_key_command), then start the node again. If the key is permanently lost, remove this node from the cluster, \
+             empty its data directory and add it again: it copies everything from the others"
         ),
     };
     if masters.current.is_none() {
-        return Err(refused(
-            "the master key",
-            "the configuration names none, but this folder has encrypted data",
-        ));
+        return Err(refused("the master key", "none is configured, but this directory has encrypted data"));
     }
     let both = masters.current.iter().chain(&masters.previous);
     let opened = both.filter_map(|master| master.unwrap(stored.id, &stored.wrapped)).next();

@@ -73,7 +73,7 @@ impl MasterKey {
         let file = File::open(path).map_err(failed)?;
         let metadata = file.metadata().map_err(failed)?;
         if metadata.is_dir() {
-            return Err(unusable(&shown, "it is a directory; name the key's file in it"));
+            return Err(unusable(&shown, "it is a directory; specify the key's file in it"));
         }
         if metadata.mode() & FORBIDDEN_MODE != 0 {
             let detail = format!(

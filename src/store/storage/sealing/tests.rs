@@ -150,7 +150,7 @@ fn master_key_is_required_and_can_be_replaced() {
     let path = folder.path().join("file");
     write(&sealed(folder.path(), 1), &path);
     let before = fs::read(folder.path().join("keyring")).unwrap();
-    for (current, says) in [(None, "the configuration names none"), (Some(2), "wrapped under another key")] {
+    for (current, says) in [(None, "none is configured"), (Some(2), "wrapped under another key")] {
         let error = open_keyring(folder.path(), current, None, 0).unwrap_err();
         let text = error.to_string();
         assert!(matches!(error, StorageError::Keys { .. }), "{text}");

@@ -157,7 +157,7 @@ impl<'a> EntryBuilder<'a> {
         if by == DecidedBy::EveryNode {
             level::as_released(&mut reply);
         }
-        if self.position.counters.level >= level::STANDING && is_refused_chunk(command, &reply) {
+        if self.position.counters.level >= level::VERSION_4 && is_refused_chunk(command, &reply) {
             return Ok(reply);
         }
         let op_sha256 = op_sha256.to_vec().into();

@@ -221,7 +221,7 @@ fn load_remaining_guesses(generation: &Weak<Generation>, mut from: Vec<u8>) {
             Ok(Some(next)) => from = next,
             Ok(None) => return,
             Err(error) => {
-                return tracing::warn!(%error, "reading the wrong claims of agencies failed: verifications stay slower");
+                return tracing::warn!(%error, "reading the guess budgets of agencies failed: verifications stay slower");
             }
         }
     }
@@ -510,7 +510,7 @@ impl Generation {
     /// memory that would never reach the disk.
     pub fn write(&self, mut written: Written, on_stall: OnStall) -> Result<bool, StorageError> {
         let errors = self.db.property_int_value(rocksdb::properties::BACKGROUND_ERRORS);
-        match errors.map_err(StorageError::rocks("ask for the health of", self.path()))? {
+        match errors.map_err(StorageError::rocks("check the health of", self.path()))? {
             None | Some(0) => {}
             Some(_) => self.background_error()?,
         }

@@ -101,7 +101,7 @@ impl StateObserver for () {
         #[cfg(not(any(test, feature = "test-util")))]
         tracing::error!(
             entry = index,
-            "this node decides a log entry otherwise than the leader that wrote it"
+            "this node evaluates a log entry differently from the leader that wrote it"
         );
     }
 }

@@ -152,7 +152,7 @@ impl Position {
             (new.next_person_uid < now.next_person_uid, "a person's uid would be reused"),
             (new.next_node_id < now.next_node_id, "a node's id would be reused"),
             (new.time_ms < now.time_ms, "the time would go back"),
-            (new.level < now.level, "the level would fall"),
+            (new.level < now.level, "the cluster version would decrease"),
             (new.first_revision < now.first_revision, "the history would begin earlier"),
             (new.recorded_writes < now.recorded_writes, "an audit record would be overwritten"),
         ] {

@@ -1,5 +1,5 @@
-//! Has many disk reads in flight for work that would otherwise make them one after another: a batch of lookups, the leader's
-//! decisions, and applying entries.
+//! Issues disk reads in parallel, ahead of work that would otherwise wait for them one at a time: a batch of lookups, the
+//! leader's decisions, and applying entries.
 //!
 //! A prefetch only fills caches. It ignores errors, because the real read reports them, and it never affects a result.
 

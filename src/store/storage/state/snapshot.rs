@@ -180,7 +180,7 @@ impl StateStore {
         let Live { generation, position } = self.live();
         let (id, is_unsealed) = (new_id(&position), generation.unsealing.is_done());
         let folder = files::tmp_of(&self.snapshots_folder().join(&id));
-        let failed = || StorageError::rocks("make a checkpoint of", generation.path());
+        let failed = || StorageError::rocks("create a checkpoint of", generation.path());
         // Without data in a write-ahead log, RocksDB flushes its memtables first.
         let checkpoint = Checkpoint::new(generation.db()).map_err(failed())?;
         checkpoint.create_checkpoint(&folder).map_err(failed())?;
@@ -268,7 +268,7 @@ impl Drop for Frozen {
 
 /// A unique name for a snapshot.
 fn new_id(position: &Position) -> String {
-    #[expect(clippy::disallowed_methods, reason = "names a folder of this node")]
+    #[expect(clippy::disallowed_methods, reason = "names a directory of this node")]
     let unique = uuid::Uuid::new_v4().simple();
     let (term, index) = position.log_id.map_or((0, 0), |id| (id.term, id.index));
     format!("{term}-{index}-{unique}")

@@ -70,7 +70,7 @@ fn upgrade_names_the_nodes_that_it_waits_for() {
     let reason = |cluster: &[NodeStatus]| advice(cluster, NOW).remove(0).reason;
     assert_eq!(reason(&cluster), "it waits for n2");
     cluster[1].levels = Some(LevelStatus { rises_at_ms: NOW, ..levels });
-    assert_eq!(reason(&cluster), "it rises by itself at 2027-01-15 15:00:00");
+    assert_eq!(reason(&cluster), "it is raised automatically at 2027-01-15 15:00:00");
 }
 
 #[test]

@@ -35,7 +35,7 @@ fn line_names_the_problem_and_the_remedy() {
     let cases: [(&[NodeState], &[NodeState], Finding, &str); 10] = [
         (&[Leader, Follower, Follower], &[Learner], Finding::Well, "all well: 4 nodes"),
         (&[Waiting], &[], Finding::Waiting, "no cluster yet: n1 waits"),
-        (&[Leader, Follower, Gone], &[Learner], Finding::Trouble, "n3 does not answer"),
+        (&[Leader, Follower, Gone], &[Learner], Finding::Trouble, "n3 does not respond"),
         (&[Leader, Follower, Gone], &[], Finding::Trouble, "one more voter lost stops all writes"),
         (
             &[Leader, Follower, Follower, Follower, Waiting],
@@ -47,7 +47,7 @@ fn line_names_the_problem_and_the_remedy() {
             &[Leader, Follower, Follower],
             &[Gone, Gone],
             Finding::Trouble,
-            "n4 does not answer: start it again, or repair the network (and 1 more",
+            "n4 does not respond: start it again, or repair the network (and 1 more",
         ),
         (&[Leader, Follower, OutOfService], &[Gone], Finding::Trouble, "n3 is out of service"),
         (
@@ -57,7 +57,7 @@ fn line_names_the_problem_and_the_remedy() {
             "NO WRITES: 1 of 3 voters can be reached, 2 are needed. Start n2 and n3",
         ),
         (&[Leader, Gone, OutOfService], &[], Finding::NoWrites, "NO WRITES: 1 of 3"),
-        (&[Candidate, Follower, Gone], &[], Finding::NoWrites, "NO WRITES: no node leads"),
+        (&[Candidate, Follower, Gone], &[], Finding::NoWrites, "NO WRITES: there is no leader"),
     ];
     for (voters, learners, finding, part) in cases {
         let nodes = nodes(voters, learners);
@@ -126,7 +126,7 @@ fn leader_unreachable_from_the_contacted_node_counts() {
     cluster.iter_mut().for_each(|node| node.leader_id = 2);
     let diagnosis = Diagnosis::of(&cluster);
     assert_eq!(diagnosis.finding, Finding::Trouble);
-    assert!(diagnosis.text.starts_with("n2 does not answer"), "{}", diagnosis.text);
+    assert!(diagnosis.text.starts_with("n2 does not respond"), "{}", diagnosis.text);
 }
 
 #[test]
@@ -253,7 +253,7 @@ fn another_problem_does_not_hide_a_failing_backup() {
         not_ready.clone_into(&mut cluster[3].not_ready);
         let text = Diagnosis::of(&cluster).text;
         assert!(
-            text.starts_with("n3 does not answer") && text.contains(". n4 cannot keep the backup"),
+            text.starts_with("n3 does not respond") && text.contains(". n4 cannot keep the backup"),
             "{text}"
         );
     }

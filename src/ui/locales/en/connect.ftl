@@ -7,4 +7,4 @@ option-unknown-consistency = expected linearizable, at-least=N, stale=MS, as-of=
 ## Plausibility warnings that made a write fail
 
 doubt-record = It is the record uid={ $uid }.
-doubt-confirm = Nothing was written. If it was checked and is right, repeat the command with --confirm { $names }
+doubt-confirm = Nothing was written. If it was checked and is right, rerun the command with --confirm { $names }

@@ -15,12 +15,12 @@ history-source = source: { $source }
 
 ## Annulments. $what is one of the messages history-annulled-*
 
-history-annulment = takes back { $what }: { $reason } ({ $basis })
-history-annulment-of-revision = takes back { $what } of revision { $revision }: { $reason } ({ $basis })
+history-annulment = annuls { $what }: { $reason } ({ $basis })
+history-annulment-of-revision = annuls { $what } of revision { $revision }: { $reason } ({ $basis })
 history-annulled-death = the death
 history-annulled-marriage = the marriage
 history-annulled-merge = the merge
-history-annulled-cancellation = the end of the personal id
+history-annulled-cancellation = the end of the personal ID
 history-annulled-unspecified = a mistake
 
 ## The events that explain a change
@@ -35,8 +35,8 @@ history-event-child = birth or adoption of a child
 history-event-parents = new parents
 history-event-move = move
 history-event-correction = correction
-history-event-personal-id = new personal id
-history-event-credentials = papers
+history-event-personal-id = new personal ID
+history-event-credentials = documents
 history-event-eid = electronic identity account
 history-event-merge = merged into another record
 

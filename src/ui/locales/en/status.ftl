@@ -2,12 +2,12 @@
 
 status-stalled = stalled for { $seconds } s: { $detail }
 status-backup = its backup: { $problem }
-status-receiving-snapshot = it receives a snapshot and has { $percent } % of { $size }
+status-receiving-snapshot = it is receiving a snapshot and has { $percent } % of { $size }
 status-voter-change = the voters change from { $before } to { $after }: until that is finished, writes need a majority of both
-status-task-backup = it writes the whole state to the backup: { $percent } % of { $size }
-status-task-snapshot = it makes a snapshot: { $percent } % of { $size }
+status-task-backup = it is writing a base backup: { $percent } % of { $size }
+status-task-snapshot = it is building a snapshot: { $percent } % of { $size }
 status-task-projection = it is loading people into memory: { $percent } % of { $size }
-status-task-statistics = it counts people for statistics: { $percent } % of { $size }
+status-task-statistics = it is counting people for statistics: { $percent } % of { $size }
 status-audit-backlog = an audit backlog of { $count } records exists only on this node, the oldest for { $seconds } s
 status-audit-backlog-known = an audit backlog of at least { $count } records has not been copied from this node
 status-encrypting = it is encrypting its files: { $percent } % of { $size }
@@ -18,4 +18,4 @@ status-encryption = its encryption: { $problem }
 ## Upgrades
 
 upgrade-column-name = name
-upgrade-pending = the cluster is at level { $level } of { $highest }: `dancu cluster upgrade` shows when it rises and what it waits for
+upgrade-pending = the cluster is at version { $level } of { $highest }: `dancu cluster upgrade` shows when that is raised and what it waits for

@@ -54,7 +54,7 @@ pub(super) async fn read_index(
             let state = replica.agreement.mark_for(&replica.raft, alike);
             Ok(ReadIndexResponse { index: id.index, diverged, committed: Some(id), state })
         }
-        None => Err(Status::unavailable("this node could not confirm that it leads")),
+        None => Err(Status::unavailable("this node could not confirm that it is the leader")),
     }
 }
 

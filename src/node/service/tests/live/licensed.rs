@@ -243,7 +243,7 @@ async fn writes_reveal_no_fields_outside_the_permissions() {
     let event = Some(Event { event: Some(death), source: None });
     let context = Some(context("w-2"));
     let refused = registry.commit_event(CommitEventRequest { context, event }).await.unwrap_err();
-    assert!(refused.message().contains("counts as a wrong claim"), "{refused:?}");
+    assert!(refused.message().contains("counts as a failed verification attempt"), "{refused:?}");
     // The real reason was a plausibility warning. The audit record must not show it, because agencies that disclose
     // accesses see it.
     let recorded = server.accesses().pop().unwrap();
@@ -251,7 +251,7 @@ async fn writes_reveal_no_fields_outside_the_permissions() {
 
     // A phone number that differs from the current one is a failed guess.
     let refused = call(&registry, "0902222222", seen_revision).await.unwrap_err();
-    assert!(refused.message().contains("counts as a wrong claim"), "{refused:?}");
+    assert!(refused.message().contains("counts as a failed verification attempt"), "{refused:?}");
     let known = call(&registry, "0901111111", seen_revision).await.unwrap().into_inner();
     assert!(!known.written.unwrap().changed);
     let record = server.accesses().pop().unwrap();
@@ -278,9 +278,10 @@ async fn rejected_marriage_that_reveals_a_name_counts_as_a_guess() {
     let known = [BirthDate, Sex, Status, Relations];
     let agency = server.licensed().await;
     let mut registry = PopulationRegistryClient::new(agency.channel.clone());
-    for (read, told) in
-        [(&known[..], "counts as a wrong claim"), (&[&known[..], &[BirthName]].concat(), "has a spouse")]
-    {
+    for (read, told) in [
+        (&known[..], "counts as a failed verification attempt"),
+        (&[&known[..], &[BirthName]].concat(), "has a spouse"),
+    ] {
         server.license(&[Operation::Marriage], read).await;
         let refused = registry.commit_event(marry()).await.unwrap_err();
         assert!(refused.message().contains(told), "{refused:?}");

@@ -52,7 +52,7 @@ async fn node_announces_its_new_address() {
         site.nodes[0].admin(AdminRequest { op }, Instant::now() + Duration::from_secs(20)).await
     };
     let nobody = admin(free_address().to_string()).await.unwrap_err().to_string();
-    assert!(nobody.contains("c3 does not answer at"), "{nobody}");
+    assert!(nobody.contains("c3 does not respond at"), "{nobody}");
     let other = admin(addresses(&site)[0].clone()).await.unwrap_err().to_string();
     assert!(other.contains("is not node 3 c3"), "{other}");
     let by_name = addresses(&site)[2].replace("127.0.0.1", "localhost");

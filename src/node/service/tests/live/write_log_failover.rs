@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use dancu_domain::level::STANDING;
+use dancu_domain::level::VERSION_4;
 use dancu_proto::WRITE_LOG;
 use dancu_proto::store::Command;
 use dancu_proto::store::command::Op;
@@ -105,7 +105,7 @@ async fn every_acknowledged_write_has_exactly_one_record_after_failovers() {
     })
     .await;
     eventually(|| async {
-        cluster.nodes.iter().all(|node| node.replica().is_ok_and(|it| it.state.level() >= STANDING))
+        cluster.nodes.iter().all(|node| node.replica().is_ok_and(|it| it.state.level() >= VERSION_4))
     })
     .await;
 

@@ -36,12 +36,12 @@ fn rejection_is_stored_like_any_reply() {
 
 #[test]
 fn refused_import_chunk_is_decided_again_until_it_is_applied() {
-    use dancu_domain::level::{CHANGES, STANDING};
+    use dancu_domain::level::{CHANGES, VERSION_4};
     use dancu_proto::store::Sender;
 
     for (level, method, is_decided_again) in [
-        (STANDING, "PopulationRegistry/Import", true),
-        (STANDING, "PopulationRegistry/CreatePerson", false),
+        (VERSION_4, "PopulationRegistry/Import", true),
+        (VERSION_4, "PopulationRegistry/CreatePerson", false),
         (CHANGES, "PopulationRegistry/Import", false),
     ] {
         let (mut log, disk) = (Log { level, ..Log::default() }, Disk::new());

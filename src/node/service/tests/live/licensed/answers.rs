@@ -72,7 +72,8 @@ pub const STANDING: &str = "the standing";
 
 /// The number of refusals in a response that count against the guess budget, or exceed it.
 pub fn counted_refusals(text: &str) -> usize {
-    text.matches("counts as a wrong claim").count() + text.matches("its allowance of wrong claims").count()
+    text.matches("counts as a failed verification attempt").count()
+        + text.matches("its budget of failed verification attempts").count()
 }
 
 /// Returns the documented exception that allows two responses to differ, if there is one.

@@ -5,7 +5,7 @@
 //! responses. If they are all equal, nothing that the agency derives from them can reveal the field. This covers differences
 //! between statistics, counts of failed attempts, ids, revisions, the contents of receipts, and disclosed accesses.
 //!
-//! Responses may differ only in the ways that `docs/access-control.md` documents, and each of these must leave evidence:
+//! Responses may differ only in the ways that `docs/reference/disclosure.md` documents, and each of these must leave evidence:
 //!
 //! - One registry rejects a write that the other applies. This must leave an audit record, and must count as a failed attempt
 //!   against the agency's guess budget.
