@@ -40,7 +40,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
+          summary: "{{ $labels.instance }} does not respond"
           description: Start it, or repair the network. It catches up automatically.
 
       # Lists every metric that the rules use and that a member with TLS always has. scripts/try-alerts checks the list.

@@ -442,7 +442,7 @@ fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
     let listed = list(folder)?;
     let now = now_ms() / 1000;
     let named =
-        |one: &Listed| one.holder.as_ref().map_or_else(|| "authority".to_owned(), ToString::to_string);
+        |one: &Listed, ca: &str| one.holder.as_ref().map_or_else(|| ca.to_owned(), ToString::to_string);
     let state = |one: &Listed| match one.ends {
         _ if one.revoked => "revoked".to_owned(),
         ends if ends <= now => "expired".to_owned(),
@@ -451,7 +451,7 @@ fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
     let json = || {
         let one = |one: &Listed| {
             json!({
-                "holder": named(one),
+                "holder": named(one, "authority"),
                 "folder": one.folder,
                 "ends": date(one.ends),
                 "revoked": one.revoked,
@@ -460,7 +460,8 @@ fn list_all(folder: &Path, output: &Output) -> Result<ExitCode, Failure> {
         };
         json!({ "certificates": listed.iter().map(one).collect::<Vec<_>>() })
     };
-    let row = |one: &Listed| vec![named(one), date(one.ends), state(one), one.folder.display().to_string()];
+    let row =
+        |one: &Listed| vec![named(one, "CA"), date(one.ends), state(one), one.folder.display().to_string()];
     output.result(json, || {
         table(&["certificate of", "expires", "", "directory"], listed.iter().map(row).collect())
     })

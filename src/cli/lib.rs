@@ -317,7 +317,7 @@ mod tests {
     #[test]
     fn every_command_has_a_group_in_the_help() {
         let help = command().render_help().to_string();
-        assert!(help.contains("\nThe register:\n") && !help.contains("Others:"), "{help}");
+        assert!(help.contains("\nThe registry:\n") && !help.contains("Others:"), "{help}");
     }
 
     #[test]

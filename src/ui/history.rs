@@ -442,7 +442,7 @@ mod tests {
         let card =
             json!({ "type": "passport", "number": "C1", "status": "valid", "expires_on": "2020-01-09" });
         let holder = json::read_value(&json!({ "credentials": [card] })).unwrap();
-        let expected = "papers: new credentials: passport, C1, expired, expires on 2020-01-09";
+        let expected = "documents: new credentials: passport, C1, expired, expires on 2020-01-09";
         assert_eq!(describe_changes(&Person::default(), &holder), expected);
     }
 

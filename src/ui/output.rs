@@ -292,7 +292,7 @@ mod tests {
     fn lines_wrap_between_words() {
         let line = "central-3 does not respond: start it again";
         assert_eq!(wrap_at(line, 80), line);
-        assert_eq!(wrap_at(line, 20), "central-3 does not\nanswer: start it\nagain");
+        assert_eq!(wrap_at(line, 20), "central-3 does not\nrespond: start it\nagain");
         assert_eq!(wrap_at("a-word-that-is-longer than", 5), "a-word-that-is-longer\nthan");
     }
 

@@ -64,7 +64,7 @@ async fn cluster_certificates_expiry_is_announced_and_fixed_without_a_restart() 
 
     let root = cluster.certified.root().to_str().unwrap().to_owned();
     let (code, listed, _) = run(["certs", "list", "--folder", &root]);
-    let ended = listed.lines().filter(|line| line.contains("ended")).collect::<Vec<_>>();
+    let ended = listed.lines().filter(|line| line.contains("expired")).collect::<Vec<_>>();
     assert!(code == 0 && ended.len() == 1 && ended[0].trim_start().starts_with("node central-1"), "{listed}");
     assert_eq!(run(["certs", "renew", "--folder", &root]).0, 0);
     let ready = async || (http_get(http, "/readyz") == "ready\n").then_some(());

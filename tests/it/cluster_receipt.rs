@@ -138,7 +138,7 @@ async fn cluster_receipt_stays_valid_with_the_keys_from_another_node() {
     // After key rotation, old receipts remain valid, even after a restart. New receipts need the new key set.
     let (code, out, err) =
         command::run(["cluster", "rotate-receipt-key", "-e", &cluster.fleet.nodes[1].client_address()]);
-    assert!(code == 0 && out.contains("node 2 signs receipts with the key"), "{out}{err}");
+    assert!(code == 0 && out.contains("node 2 now signs receipts with the key"), "{out}{err}");
     let (code, ..) = {
         let agency = cluster.certified.issuer.agency_folder.to_str().unwrap().to_owned();
         let address = cluster.fleet.nodes[1].client_address();

@@ -71,7 +71,7 @@ fn changes_are_noticed_once() {
         (5, "n3 was restarted"),
         (4, "n3 is a new member"),
         (4, "n1 responds again"),
-        (2, "n2 leads now"),
+        (2, "n2 is now the leader"),
         (2, "n1 no longer responds"),
     ];
     assert_eq!(told, expected.map(|(at_ms, text)| (at_ms, text.to_owned())));

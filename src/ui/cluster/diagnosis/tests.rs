@@ -65,7 +65,7 @@ fn line_names_the_problem_and_the_remedy() {
         assert_eq!(diagnosis.finding, finding, "{diagnosis:?}");
         assert!(diagnosis.text.contains(part), "{part:?} is not in {:?}", diagnosis.text);
         assert!(!diagnosis.text.contains('\n'));
-        let is_electing = finding == Finding::NoWrites && part.ends_with("leads");
+        let is_electing = finding == Finding::NoWrites && part.ends_with("no leader");
         assert_eq!(super::is_electing(&nodes), is_electing, "{voters:?}");
     }
 }
