@@ -65,7 +65,7 @@ fn add_to(stays: &mut Vec<TemporaryResidence>, change: &Move, today: PartialDate
     let is_within = is_within_term(&begins, until.as_ref());
     match held {
         Some(held) if level >= VERSION_4 && is_another_period(held, &new) => {
-            *held = joined(held, new, &today)
+            *held = joined(held, new, &today);
         }
         Some(held) => *held = TemporaryResidence { since: new.since.or(held.since), ..new },
         None => stays.push(new),
