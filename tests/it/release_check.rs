@@ -44,7 +44,7 @@ fn results_survive_an_interruption_and_count_only_for_their_commit() {
     fs::write(root.join(".gitignore"), "target\n").unwrap();
     stand_in(root, "upgrade", "");
     stand_in(root, "overload", "[ -e target/once ] || { touch target/once; kill -9 $PPID; }");
-    stand_in(root, "test", "exit 1");
+    stand_in(root, "simulate", "exit 1");
     let checks = ["upgrade", "overload", "simulation"];
 
     let (code, _, calls) = release_check(root, &checks);
@@ -60,12 +60,12 @@ fn results_survive_an_interruption_and_count_only_for_their_commit() {
     }
 
     let (code, table, calls) = release_check(root, &checks);
-    assert!(code == Some(1) && calls.starts_with("overload\ntest "), "{code:?} {calls}");
+    assert!(code == Some(1) && calls.starts_with("overload\nsimulate"), "{code:?} {calls}");
     for row in ["upgrade passed", "overload passed", "simulation failed", "console not run -"] {
         assert!(table.contains(row), "{table}");
     }
 
-    stand_in(root, "test", "");
+    stand_in(root, "simulate", "");
     let (code, table, _) = release_check(root, &["simulation"]);
     assert_eq!(code, Some(3));
     assert!(
