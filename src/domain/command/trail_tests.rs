@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, Atomicity, LegalBasis, Operation, PersonField, Write, WriteKind,
+    AccessPolicy, Agency, Atomicity, Fact, FactKind, LegalBasis, Operation, PersonField, Write, WriteKind,
 };
 use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::{PutPolicyItem, Sender, WriteSet};
@@ -146,11 +146,38 @@ fn policy_withholds_a_write_from_the_person() {
     assert_eq!(recorded(&mut register, &licensed).unwrap().withheld_until_ms, NOW_MS + 2 * 86_400_000);
 }
 
+/// The fields whose past differs because a fact was added or annulled.
+fn fields_with_another_past(before: &[Fact], after: &[Fact]) -> Vec<PersonField> {
+    let state = |fact: &Fact| (fact.kind, fact.number, fact.annulled.is_some());
+    let is_recorded = |fact: &&Fact| crate::facts::revision(fact) > 0 || fact.annulled.is_some();
+    let is_new = |fact: &&Fact| !before.iter().any(|old| state(old) == state(fact));
+    let field = |fact: &Fact| match fact.kind() {
+        FactKind::Death | FactKind::Missing | FactKind::Unspecified => PersonField::PhysicalStatus,
+        FactKind::Marriage | FactKind::MaritalStatus => PersonField::MaritalStatus,
+        FactKind::Parentage => PersonField::Relations,
+        FactKind::PermanentResidence => PersonField::PermanentResidence,
+        FactKind::TemporaryResidence => PersonField::TemporaryResidences,
+        FactKind::Nationality => PersonField::Nationalities,
+    };
+    after.iter().filter(is_recorded).filter(is_new).map(field).collect()
+}
+
 #[test]
 fn record_lists_exactly_the_people_and_fields_that_random_events_change() {
-    let (mut register, seed) = (register(), seed());
+    check_records_of_random_events(seed());
+}
+
+/// This seed records a marriage that leaves the current marital status as it is.
+#[test]
+fn record_lists_a_field_of_which_only_the_past_changes() {
+    assert!(check_records_of_random_events(3_879_807_677) > 0);
+}
+
+/// Returns how many fields were listed only because their past changed.
+fn check_records_of_random_events(seed: u64) -> usize {
+    let mut register = register();
     let all: Vec<PersonField> = (1..64).filter_map(|number| PersonField::try_from(number).ok()).collect();
-    let mut indirect = 0;
+    let (mut indirect, mut only_past) = (0, 0);
     for (number, event) in Events::new(seed).take(1_000).enumerate() {
         let command = Command {
             context: Some(RequestContext { confirmed: Events::confirmed(), ..context() }),
@@ -177,7 +204,10 @@ fn record_lists_exactly_the_people_and_fields_that_random_events_change() {
             };
             let differs =
                 |field: &PersonField| part(&old, *field) != part(row.person.as_ref().unwrap(), *field);
-            expected.insert(*uid, all.iter().copied().filter(differs).collect());
+            let past = fields_with_another_past(before.get(uid).map_or(&[], |old| &old.facts), &row.facts);
+            only_past += past.iter().filter(|field| !differs(field)).count();
+            let is_changed = |field: &PersonField| differs(field) || past.contains(field);
+            expected.insert(*uid, all.iter().copied().filter(is_changed).collect());
         }
         let persons = record.unwrap().persons;
         assert_eq!((persons[0].uid, persons.len()), (written.person_uid, expected.len()), "event {number}");
@@ -189,4 +219,5 @@ fn record_lists_exactly_the_people_and_fields_that_random_events_change() {
         }
     }
     assert!(indirect > 0, "some events change relatives");
+    only_past
 }
