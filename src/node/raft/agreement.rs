@@ -35,6 +35,7 @@ use std::time::Duration;
 
 use dancu_domain::level::STATE_MARKS;
 use dancu_proto::peer::StateMark;
+use dancu_proto::store::LogId;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -82,13 +83,15 @@ impl Agreement {
 
     /// The hash of this node's state, for other nodes to compare; `None` before the first entry is applied.
     pub fn mark(&self) -> Option<StateMark> {
-        let (applied, hash) = self.0.state.applied_state()?;
-        Some(StateMark {
-            applied: Some(applied),
-            chain_hash: hash.chain.to_vec().into(),
-            counters: hash.counters,
-            agreed: 0,
-        })
+        self.0.state.applied_state().map(|(applied, hash)| state_mark(applied, hash))
+    }
+
+    /// Like [`Self::mark`], but at no later entry than `commit`. `None` if the hash at that entry is not known.
+    pub(super) fn mark_upto(&self, commit: LogId) -> Option<StateMark> {
+        match self.0.state.applied_state()? {
+            (applied, hash) if applied.index <= commit.index => Some(state_mark(applied, hash)),
+            _ => self.0.state.hash_at(commit.index).map(|hash| state_mark(commit, hash)),
+        }
     }
 
     /// Like [`Self::mark`], for the response to a node whose state matched this node's after the entry `alike`.
@@ -190,6 +193,15 @@ impl Agreement {
             tracing::error!("{text}");
         }
         Some(text)
+    }
+}
+
+fn state_mark(applied: LogId, hash: StateHash) -> StateMark {
+    StateMark {
+        applied: Some(applied),
+        chain_hash: hash.chain.to_vec().into(),
+        counters: hash.counters,
+        agreed: 0,
     }
 }
 
@@ -333,7 +345,7 @@ mod tests {
 
     use dancu_proto::cluster::Member;
     use dancu_proto::store::entry::Payload;
-    use dancu_proto::store::{Batch, Entry, LogId, Membership, NumberedMember, VoterSet};
+    use dancu_proto::store::{Batch, Entry, Membership, NumberedMember, VoterSet};
     use openraft::storage::{RaftSnapshotBuilder as _, RaftStateMachine as _};
     use prost::Message as _;
     use tokio::sync::watch;

@@ -209,9 +209,10 @@ impl Context {
             return None;
         }
         let applied = self.state.last_applied()?;
+        // Read before the vote, so that the commit index of a later leadership is never paired with this one.
+        let index = self.advertised.read_index(applied.index);
         let vote = self.log.vote()?;
         let own = vote.node_id == me && (applied.term, applied.leader_id) == (vote.term, me);
-        let index = self.advertised.read_index(applied.index);
         own.then_some(LeaderClaim { term: vote.term, leader: me, index })
     }
 

@@ -71,6 +71,10 @@ pub enum Defect {
     UndrainedRemoval,
     /// One update of the in-memory projection is skipped.
     StaleProjection,
+    /// A leader sends its latest applied entry with a request, and the receiver raises the request's commit index to it.
+    CommitFromMark,
+    /// Like `CommitFromMark`, but the receiver drops the request if that entry is from a later leader.
+    CommitFromEarlierMark,
 }
 
 #[cfg(any(test, feature = "test-util", feature = "seeded-defects"))]
@@ -111,6 +115,8 @@ impl Defect {
             Self::FencesProduction => "fences-production",
             Self::UndrainedRemoval => "undrained-removal",
             Self::StaleProjection => "stale-projection",
+            Self::CommitFromMark => "commit-from-mark",
+            Self::CommitFromEarlierMark => "commit-from-earlier-mark",
         }
     }
 }

@@ -21,6 +21,7 @@ use prost::Message;
 use tonic::Status;
 
 use crate::raft::convert::{self, Malformed};
+use crate::raft::peer::mark;
 use crate::raft::replica::Replica;
 use crate::raft::types::{self, TypeConfig};
 
@@ -58,7 +59,10 @@ impl Reader {
         let from = self.from;
         let ended =
             |status: &Status| tracing::debug!(from, error = status.message(), "an append stream ends");
-        let request = request.inspect_err(ended).ok()?;
+        let Some(request) = mark::incoming(request.inspect_err(ended).ok()?) else {
+            let _ = self.refusal.set(Status::failed_precondition("the sender is no longer the leader"));
+            return None;
+        };
         let malformed = match decode(&request) {
             Ok(decoded) => return Some((decoded, request.state)),
             Err(malformed) => malformed,

@@ -38,6 +38,7 @@ pub(crate) mod chunk_size;
 pub mod client;
 mod commit_piggyback;
 mod forward;
+mod mark;
 pub mod network;
 mod persistent_stream;
 pub mod progress;

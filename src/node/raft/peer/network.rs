@@ -35,10 +35,10 @@ use crate::raft::context::Parts;
 use crate::raft::convert::{self, Malformed};
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, To};
-use crate::raft::peer::commit_piggyback;
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::snapshot::{Transfer, pace_for};
 use crate::raft::peer::stream_end::{too_far_behind, until_aborted, until_purged, with_response_limit};
+use crate::raft::peer::{commit_piggyback, mark};
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
 use dancu_store::storage::state::Snapshot;
 use dancu_store::testing::defect::{self, Defect};
@@ -180,6 +180,13 @@ fn append_request(
     }
 }
 
+/// Converts a request, and adds the hash of this node's state.
+fn marked_request(request: &AppendEntriesRequest<TypeConfig>, parts: &Parts) -> peer::AppendRequest {
+    let mut converted = append_request(request, &parts.advertised);
+    converted.state = mark::outgoing(&parts.agreement, converted.commit);
+    converted
+}
+
 fn append_answer(response: peer::AppendResponse) -> AppendResult {
     use peer::append_response::Result as Answer;
     Ok(match response.result {
@@ -218,12 +225,11 @@ impl NetStreamAppend<TypeConfig> for Network {
                     if defect::has(Defect::AckBeforeCommit) {
                         return Ok(premature_acks(self.client()?, outgoing, self.parts.advertised.clone()));
                     }
-                    let (advertised, sent) = (self.parts.advertised.clone(), Arc::new(AtomicU64::new(0)));
-                    let (counted, agreement) = (sent.clone(), self.parts.agreement.clone());
+                    let sent = Arc::new(AtomicU64::new(0));
+                    let (counted, parts) = (sent.clone(), self.parts.clone());
                     let outgoing = commit_piggyback::coalesce(outgoing).map(move |request| {
                         counted.fetch_add(1, Ordering::Relaxed);
-                        let state = agreement.mark();
-                        peer::AppendRequest { state, ..append_request(&request, &advertised) }
+                        marked_request(&request, &parts)
                     });
                     let answers = self.client()?.append(outgoing).await.map_err(|status| failed(&status))?;
                     let (incarnations, calls) = (self.parts.incarnations.clone(), self.parts.calls.clone());
@@ -247,9 +253,8 @@ impl NetStreamAppend<TypeConfig> for Network {
                     let answers = futures::stream::unfold((self, input), |(network, mut input)| async move {
                         let request = input.next().await?;
                         let keep_from = network.parts.catching_up.kept_from();
-                        let request = append_request(&request, &network.parts.advertised);
-                        let state = network.parts.agreement.mark();
-                        let request = peer::AppendRequest { keep_from, state, ..request };
+                        let request =
+                            peer::AppendRequest { keep_from, ..marked_request(&request, &network.parts) };
                         let answer = network.exchange(request).await;
                         Some((answer, (network, input)))
                     });

@@ -37,7 +37,7 @@ use dancu_proto::store::SnapshotManifest;
 use dancu_runtime::cork::Corked;
 use dancu_runtime::machine::Connection;
 
-use self::acknowledging::{DrainOnDrop, PendingAppends, with_commit};
+use self::acknowledging::{DrainOnDrop, PendingAppends};
 use crate::raft::convert::{self, Malformed};
 use crate::raft::error::Error;
 use crate::raft::identify::Admitted;
@@ -190,8 +190,7 @@ impl Peer for PeerService {
             acknowledging::prefetch(&receiver, &request);
             let (adding, installing) = (adding.clone(), receiver.installing.clone());
             async move {
-                let request = with_commit(request, state.as_ref());
-                adding.add(&installing, state).await;
+                adding.add(&installing, request.vote, state).await;
                 request
             }
         });

@@ -391,9 +391,10 @@ impl StateStore {
             }
         }
         let position = live.position.clone();
-        *self.0.live.write() = live;
         {
+            // Locked first, so that a reader that sees the new position also finds the hashes before it.
             let mut kept = self.0.points.lock();
+            *self.0.live.write() = live;
             for (index, hash) in points {
                 kept.push(index, hash);
             }

@@ -34,10 +34,10 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use crate::raft::agreement::StateCheck;
-use crate::raft::leader;
 use crate::raft::replica::Replica;
 use crate::raft::state_machine::MAX_INLINE_BYTES;
 use crate::raft::types::{LogId, Payload, Proposal, RaftSnapshot, TypeConfig, Vote};
+use crate::raft::{convert, leader};
 use dancu_store::storage::log::LogEntry;
 use dancu_store::testing::defect::{self, Defect};
 
@@ -50,6 +50,7 @@ pub(super) struct PendingAppends {
 }
 
 struct Request {
+    vote: Vote,
     /// The leader's state when it sent the request.
     state: Option<StateMark>,
     /// Marks the leader, and through it the clients that write, as waiting callers to which background work gives way.
@@ -59,9 +60,9 @@ struct Request {
 
 impl PendingAppends {
     /// Records a request before it is passed to Raft. Waits while a snapshot is being handed to Raft.
-    pub async fn add(&self, installing: &Installing, state: Option<StateMark>) {
+    pub async fn add(&self, installing: &Installing, vote: Vote, state: Option<StateMark>) {
         let _turn = installing.0.clone().read_owned().await;
-        let request = Request { state, _caller: Caller::waits(), _turn };
+        let request = Request { vote, state, _caller: Caller::waits(), _turn };
         self.requests.lock().push_back(request);
     }
 
@@ -71,7 +72,9 @@ impl PendingAppends {
     /// `FAILED_PRECONDITION` when the leader's state differs from this node's.
     pub async fn acknowledge(&self, replica: &Replica, from: u64, last: Option<LogId>) -> Result<(), Status> {
         let request = self.requests.lock().pop_front();
-        let Some(state) = request.and_then(|request| request.state) else { return Ok(()) };
+        let Some((vote, state)) = request.and_then(|request| Some((request.vote, request.state?))) else {
+            return Ok(());
+        };
         let Some((applied, last)) =
             state.applied.zip(last).filter(|(applied, last)| last.index > applied.index)
         else {
@@ -81,7 +84,7 @@ impl PendingAppends {
         replica.state.watch().wait_for(|mark| mark.index >= Some(applied.index)).await.map_err(stopping)?;
         match replica.agreement.compare(&replica.raft, from, &state) {
             StateCheck::Match | StateCheck::Unknown => {
-                self.compare_records(replica, from, applied.index, last.index).await
+                self.compare_records(replica, vote, applied.index, last.index).await
             }
             StateCheck::PeerDiverged | StateCheck::Undecided if defect::has(Defect::AckAcrossStates) => {
                 Ok(())
@@ -96,7 +99,7 @@ impl PendingAppends {
     async fn compare_records(
         &self,
         replica: &Replica,
-        from: u64,
+        vote: Vote,
         applied: u64,
         last: u64,
     ) -> Result<(), Status> {
@@ -104,10 +107,9 @@ impl PendingAppends {
         if first > last || !leader::voters(&replica.raft).contains(&replica.identity.node_id) {
             return Ok(());
         }
-        let term = replica.log.vote().map(|vote| vote.term);
         for entry in replica.log.read(first, last + 1, usize::MAX).map_err(super::fatal)? {
             // No client gets a reply for an entry of a former leader, and rejecting such an entry would block the log forever.
-            let is_current = Some(entry.id.term) == term && entry.id.leader_id == from;
+            let is_current = convert::raft_log_id(&entry.id).leader_id == vote.leader_id;
             // Checked after the lookups: a committed entry may have been applied meanwhile.
             let is_open =
                 || replica.log.committed().map(|id| id.index).max(replica.applied()) < Some(entry.id.index);
@@ -180,15 +182,6 @@ impl<T: Send + 'static> Drop for DrainOnDrop<T> {
     }
 }
 
-/// Raises a request's commit index to the leader's applied entry, because openraft may send an older commit index.
-pub(super) fn with_commit(
-    request: AppendEntriesRequest<TypeConfig>,
-    state: Option<&StateMark>,
-) -> AppendEntriesRequest<TypeConfig> {
-    let applied = state.and_then(|state| state.applied.as_ref()).map(crate::raft::convert::raft_log_id);
-    AppendEntriesRequest { leader_commit: request.leader_commit.max(applied), ..request }
-}
-
 /// A lock that is held exclusively while a snapshot is handed to Raft.
 ///
 /// When openraft installs a snapshot, it immediately forgets the entries before it, including those that it has yet to apply
@@ -236,7 +229,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn snapshot_waits_for_requests_of_a_leader_that_has_gone() {
         let (installing, unanswered) = (Installing::default(), Arc::new(PendingAppends::default()));
-        unanswered.add(&installing, None).await;
+        unanswered.add(&installing, Vote::new(1, 1), None).await;
         let (answer, answers) = mpsc::unbounded_channel::<()>();
         let (answered, gone) = (unanswered.clone(), CancellationToken::new());
         let answers =
@@ -248,7 +241,7 @@ mod tests {
         // Like openraft, keep reading the next request, which is queued behind the snapshot, until the request stream ends.
         let reading = tokio::spawn(async move {
             tokio::select! {
-                () = unanswered.add(&installing, None) => panic!("a request overtook the snapshot"),
+                () = unanswered.add(&installing, Vote::new(1, 1), None) => panic!("a request overtook the snapshot"),
                 () = gone.cancelled() => {}
             }
         });
