@@ -10,7 +10,11 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use dancu_proto::store::LogId;
 use dancu_runtime::machine::Moment;
+
+use crate::raft::history::contradicts;
+use dancu_store::storage::state::AppliedMark;
 
 /// Maximum number of rounds that are kept until their index is applied. A node that is further behind slightly overestimates its
 /// age.
@@ -20,18 +24,16 @@ const MAX_PENDING: usize = 64;
 #[derive(Debug, Default)]
 pub struct ConfirmedRounds {
     /// The read index and start time of each round that is not applied yet. Both are increasing.
-    pending: VecDeque<(u64, Moment)>,
+    pending: VecDeque<(LogId, Moment)>,
     /// The value of [`AppliedMark::unproven`] when the pending rounds compared this node's state with the voters'.
-    ///
-    /// [`AppliedMark::unproven`]: dancu_store::storage::state::AppliedMark::unproven
     unproven: Option<u64>,
     fresh_at: Option<Moment>,
 }
 
 impl ConfirmedRounds {
-    /// Adds a round that started at `started` and returned the read index `index`. It is ignored if a round that started later is
+    /// Adds a round that started at `started` and returned the read index `id`. It is ignored if a round that started later is
     /// already pending.
-    pub fn record(&mut self, index: u64, started: Moment, unproven: Option<u64>) {
+    pub fn record(&mut self, id: LogId, started: Moment, unproven: Option<u64>) {
         if self.unproven != unproven {
             self.pending.clear();
             self.unproven = unproven;
@@ -39,22 +41,23 @@ impl ConfirmedRounds {
         if self.pending.back().is_some_and(|(_, last)| *last > started) {
             return;
         }
-        while self.pending.back().is_some_and(|(last, _)| *last >= index) {
+        while self.pending.back().is_some_and(|(last, _)| last.index >= id.index) {
             self.pending.pop_back();
         }
         // The oldest rounds are applied first, so only the last one is ever dropped.
         self.pending.truncate(MAX_PENDING - 1);
-        self.pending.push_back((index, started));
+        self.pending.push_back((id, started));
     }
 
-    /// The start time of the newest round that the local state, applied up to `applied`, includes. A round does not count if the
-    /// state may have diverged since the round.
-    pub fn fresh_at(&mut self, applied: Option<u64>, unproven: Option<u64>) -> Option<Moment> {
-        if self.unproven != unproven {
+    /// The start time of the newest round that the local state at `mark` includes. `applied` is the entry at that position, or a
+    /// later one. A round does not count if the state has a different entry at its read index, or may have diverged since.
+    pub fn fresh_at(&mut self, mark: &AppliedMark, applied: &LogId) -> Option<Moment> {
+        if self.unproven != mark.unproven {
             return self.fresh_at;
         }
-        let reached = self.pending.partition_point(|(index, _)| Some(*index) <= applied);
-        let newest = self.pending.drain(..reached).map(|(_, started)| started).max();
+        let reached = self.pending.partition_point(|(id, _)| Some(id.index) <= mark.index);
+        let included = self.pending.drain(..reached).filter(|(id, _)| !contradicts(applied, id));
+        let newest = included.map(|(_, started)| started).max();
         self.fresh_at = self.fresh_at.max(newest);
         self.fresh_at
     }
@@ -70,6 +73,24 @@ pub fn in_ms(age: Duration) -> u32 {
 mod tests {
     use super::*;
 
+    fn id(index: u64) -> LogId {
+        LogId { term: 1, leader_id: 1, index }
+    }
+
+    fn fresh_at(confirmed: &mut ConfirmedRounds, applied: u64, unproven: Option<u64>) -> Option<Moment> {
+        confirmed
+            .fresh_at(&AppliedMark { index: Some(applied), unproven, ..AppliedMark::default() }, &id(applied))
+    }
+
+    #[test]
+    fn entries_of_a_deposed_leader_do_not_complete_a_round() {
+        for applied in [5, 6] {
+            let mut confirmed = ConfirmedRounds::default();
+            confirmed.record(LogId { term: 2, ..id(5) }, Moment::now(), None);
+            assert_eq!(fresh_at(&mut confirmed, applied, None), None);
+        }
+    }
+
     #[test]
     fn age_is_rounded_up() {
         for (us, ms) in [(0, 0), (1, 1), (999, 1), (1000, 1), (1001, 2), (u64::MAX, u32::MAX)] {
@@ -81,26 +102,25 @@ mod tests {
     fn age_counts_from_the_start_of_the_applied_round() {
         let (mut confirmed, t) = (ConfirmedRounds::default(), Moment::now());
         let at = |ms| t + Duration::from_millis(ms);
-        assert_eq!(confirmed.fresh_at(Some(9), None), None, "no round, no age");
-        confirmed.record(5, at(0), None);
-        confirmed.record(8, at(10), None);
-        assert_eq!(confirmed.fresh_at(None, None), None);
-        assert_eq!(confirmed.fresh_at(Some(4), None), None);
-        assert_eq!(confirmed.fresh_at(Some(7), None), Some(at(0)));
-        assert_eq!(confirmed.fresh_at(Some(8), None), Some(at(10)));
-        confirmed.record(8, at(20), None);
-        confirmed.record(8, at(30), None);
+        assert_eq!(fresh_at(&mut confirmed, 9, None), None, "no round, no age");
+        confirmed.record(id(5), at(0), None);
+        confirmed.record(id(8), at(10), None);
+        assert_eq!(fresh_at(&mut confirmed, 4, None), None);
+        assert_eq!(fresh_at(&mut confirmed, 7, None), Some(at(0)));
+        assert_eq!(fresh_at(&mut confirmed, 8, None), Some(at(10)));
+        confirmed.record(id(8), at(20), None);
+        confirmed.record(id(8), at(30), None);
         assert_eq!(
-            confirmed.fresh_at(Some(8), None),
+            fresh_at(&mut confirmed, 8, None),
             Some(at(30)),
             "an idle cluster confirms the same index"
         );
-        confirmed.record(6, at(40), None);
-        assert_eq!(confirmed.fresh_at(Some(8), None), Some(at(40)), "a lower index is reached already");
-        confirmed.record(9, at(50), None);
-        assert_eq!(confirmed.fresh_at(Some(9), Some(9)), Some(at(40)), "entry 9 had no effect here");
-        confirmed.record(9, at(60), Some(9));
-        assert_eq!(confirmed.fresh_at(Some(9), Some(9)), Some(at(60)));
+        confirmed.record(id(6), at(40), None);
+        assert_eq!(fresh_at(&mut confirmed, 8, None), Some(at(40)), "a lower index is reached already");
+        confirmed.record(id(9), at(50), None);
+        assert_eq!(fresh_at(&mut confirmed, 9, Some(9)), Some(at(40)), "entry 9 had no effect here");
+        confirmed.record(id(9), at(60), Some(9));
+        assert_eq!(fresh_at(&mut confirmed, 9, Some(9)), Some(at(60)));
     }
 
     #[test]
@@ -108,11 +128,11 @@ mod tests {
         let (mut confirmed, t) = (ConfirmedRounds::default(), Moment::now());
         let at = |n| t + Duration::from_millis(n);
         for n in 1..=10_000 {
-            confirmed.record(n, at(n), None);
+            confirmed.record(id(n), at(n), None);
         }
         assert_eq!(confirmed.pending.len(), MAX_PENDING);
         let applied = MAX_PENDING as u64 / 2;
-        assert_eq!(confirmed.fresh_at(Some(applied), None), Some(at(applied)));
-        assert_eq!(confirmed.fresh_at(Some(10_000), None), Some(at(10_000)));
+        assert_eq!(fresh_at(&mut confirmed, applied, None), Some(at(applied)));
+        assert_eq!(fresh_at(&mut confirmed, 10_000, None), Some(at(10_000)));
     }
 }

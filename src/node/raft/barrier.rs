@@ -4,6 +4,8 @@
 //! position that covers every write acknowledged before the round began. Once this node has applied the log up to that position,
 //! all reads of the round are served from the local database. Leases are never used.
 //!
+//! A read index is a whole log id. A node that has applied a different entry at that position stops serving (`history.rs`).
+//!
 //! `leadership.rs` implements a round on the leader, and `quorum_read.rs` implements it on followers and learners.
 //!
 //! Normally one round is in flight at a time. A read that arrives during a round joins the next round, because the index of the
@@ -18,6 +20,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_proto::store::LogId;
 use dancu_runtime::machine::Moment;
 use futures::stream::{FuturesUnordered, StreamExt};
 use parking_lot::Mutex;
@@ -31,7 +34,7 @@ use crate::raft::context::Context;
 use crate::raft::leader;
 use crate::raft::leadership::Confirmations;
 use crate::raft::read_index::{PIPELINE_AFTER, RETRY_DELAY, ROUND_TIMEOUT};
-use dancu_store::storage::state::{AppliedMark, StateStore};
+use dancu_store::storage::state::StateStore;
 use dancu_store::testing::defect::{self, Defect};
 
 /// Maximum number of rounds in flight. At one round per [`PIPELINE_AFTER`], this is enough for a round trip of 300 ms.
@@ -96,8 +99,9 @@ impl Barrier {
 
     /// An upper bound on the age of the local state; `None` before the first round.
     pub fn age(&self) -> Option<Duration> {
-        let AppliedMark { index, unproven, .. } = *self.state.watch().borrow();
-        self.confirmed.lock().fresh_at(index, unproven).map(Moment::elapsed)
+        let mark = *self.state.watch().borrow();
+        let applied = self.state.last_applied()?;
+        self.confirmed.lock().fresh_at(&mark, &applied).map(Moment::elapsed)
     }
 }
 
@@ -148,28 +152,32 @@ async fn attempt(
     mut waiters: Vec<Waiter>,
 ) -> Vec<Waiter> {
     let (started, unproven) = (Moment::now(), context.unproven());
-    let Some(index) = context.confirm(voters).await else {
+    let Some(id) = context.confirm(voters).await else {
         leader::changed(&context.raft, RETRY_DELAY).await;
         return waiters;
     };
     context.metrics.observe_read_round(waiters.len());
-    confirmed.lock().record(index, started, unproven);
-    if context.applied() >= Some(index) {
-        release(waiters);
+    confirmed.lock().record(id, started, unproven);
+    if context.applied() >= Some(id.index) {
+        release(context, &id, waiters);
     } else {
         // Wait in a separate task, so that the next round can start before this index is applied. A removed node may get an index
         // that it never receives, so the wait must end when the barrier stops.
         let (context, stopped) = (context.clone(), stopped.clone());
         tokio::spawn(async move {
-            if stopped.run_until_cancelled(context.wait_applied(index, &mut waiters)).await == Some(true) {
-                release(waiters);
+            if stopped.run_until_cancelled(context.wait_applied(id.index, &mut waiters)).await == Some(true) {
+                release(&context, &id, waiters);
             }
         });
     }
     Vec::new()
 }
 
-fn release(waiters: Vec<Waiter>) {
+/// Lets the reads proceed, or fails them if the state has reached the index of `id` with other entries.
+fn release(context: &Context, id: &LogId, waiters: Vec<Waiter>) {
+    if !context.agrees_with_committed(id) {
+        return;
+    }
     for waiter in waiters {
         // The read may have been canceled meanwhile.
         let _ = waiter.send(());
@@ -203,18 +211,37 @@ impl Context {
     }
 
     /// Runs one round and returns the read index, which the local state must reach before it is read.
-    async fn confirm(&self, voters: &Confirmations) -> Option<u64> {
+    async fn confirm(&self, voters: &Confirmations) -> Option<LogId> {
         if self.fault.is_declared() {
             return None;
         }
         match leader::current(&self.raft) {
             Some(leader) if leader == *self.raft.node_id() => {
                 if defect::has(Defect::LocalLeaderRead) {
-                    return self.applied();
+                    return self.state.last_applied();
                 }
                 voters.round(self, Instant::now() + ROUND_TIMEOUT).await
             }
             leader => self.ask_voters(voters, leader).await,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::cluster::Cluster;
+
+    #[tokio::test]
+    async fn other_entry_at_the_read_index_fails_the_read_and_the_node() {
+        let cluster = Cluster::formed(1, |_| ()).await;
+        let replica = cluster.nodes[0].replica().unwrap();
+        let applied = replica.state.last_applied().unwrap();
+        for id in [applied, LogId { term: applied.term + 1, ..applied }] {
+            let (waiter, passed) = oneshot::channel();
+            release(replica, &id, vec![waiter]);
+            assert_eq!((passed.await.is_ok(), replica.in_service().is_ok()), (id == applied, id == applied));
+        }
+        cluster.stop().await;
     }
 }

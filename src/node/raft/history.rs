@@ -19,7 +19,7 @@ use super::types::TypeConfig;
 use super::{convert, leader};
 
 /// The fault that is declared when the applied entries contradict the leader's log.
-const CONTRADICTED: &str = "the leader's log contradicts what this node has applied: their histories differ. This node may have \
+pub(super) const CONTRADICTED: &str = "the leader's log contradicts what this node has applied: their histories differ. This node may have \
     acknowledged writes that the others lost, so keep a copy of its data directory. Then remove this node from the cluster, empty \
     its data directory and add it again.";
 
@@ -47,6 +47,17 @@ impl ReceivedCommit {
 }
 
 impl Parts {
+    /// True if the applied entries are consistent with an entry that is known to be committed. Otherwise this node stops serving.
+    pub(super) fn agrees_with_committed(&self, committed: &LogId) -> bool {
+        let contradicted = self.state.last_applied().filter(|applied| contradicts(applied, committed));
+        contradicted.inspect(|applied| self.declare_contradiction(applied, committed)).is_none()
+    }
+
+    fn declare_contradiction(&self, ours: &LogId, stated: &LogId) {
+        tracing::error!(?ours, ?stated, "two different entries are both reported as committed");
+        self.fault.declare(CONTRADICTED);
+    }
+
     /// True if this node's committed log extends beyond the end of the previous cluster, or if there was no previous cluster.
     /// Until then the node knows only the old membership and must not stand for election, because nodes that joined with their
     /// old data could form a quorum among themselves.
@@ -83,18 +94,19 @@ impl Replica {
         leader::member(&self.raft, id).filter(|_| self.has_begun())
     }
 
-    /// True if these entries of a leader's log are consistent with the applied ones. Otherwise this node stops serving.
+    /// True if these entries of a leader's log are consistent with those committed here. Otherwise this node stops serving.
     pub fn agrees_with(&self, vote: &Vote, stated: impl IntoIterator<Item = LogId>) -> bool {
-        let Some(applied) = self.state.last_applied() else { return true };
-        let Some(odd) = stated.into_iter().find(|id| contradicts(&applied, id)) else { return true };
-        // The vote is read after the applied entry, so a leader with this vote or an earlier one committed that entry. A deposed
+        // openraft compares no entry up to the committed one, which may not be applied yet.
+        let committed = [self.state.last_applied(), self.log.committed()];
+        let conflict = |id| Some((committed.iter().flatten().find(|ours| contradicts(ours, &id))?, id));
+        let Some((ours, odd)) = stated.into_iter().find_map(conflict) else { return true };
+        // The vote is read after our own entry, so a leader with this vote or an earlier one committed that entry. A deposed
         // leader may have entries that were never committed, which is harmless because Raft rejects its vote.
         let held = self.log.vote().map(|held| (held.term, held.node_id));
         if held > Some((vote.term, vote.node_id)) {
             return true;
         }
-        tracing::error!(?applied, leader = vote.node_id, stated = ?odd, "two different entries are both reported as committed");
-        self.fault.declare(CONTRADICTED);
+        self.declare_contradiction(ours, &odd);
         false
     }
 

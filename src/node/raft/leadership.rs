@@ -124,9 +124,9 @@ impl Default for VoterPermits {
 impl Confirmations {
     /// Runs a round on the leader. Returns the read index once a quorum has confirmed the vote and has the same state as this
     /// node. Returns `None` if all voters have responded, or `until` has passed, without such a quorum.
-    pub async fn round(&self, context: &Context, until: Instant) -> Option<u64> {
+    pub async fn round(&self, context: &Context, until: Instant) -> Option<LogId> {
         if defect::trusts_lease() {
-            return context.state.last_applied().map(|id| id.index);
+            return context.state.last_applied();
         }
         let claim = context.leader_claim()?;
         let me = *context.raft.node_id();
@@ -145,7 +145,7 @@ impl Confirmations {
                 }
             }
             // The leader's own vote may have changed meanwhile, and could be part of the quorum that elects its successor.
-            claim.is_confirmed_by(context.log.vote().as_ref()).then_some(claim.index)
+            claim.is_confirmed_by(context.log.vote().as_ref()).then_some(claim.read_id())
         };
         tokio::time::timeout_at(until, all).await.ok().flatten()
     }

@@ -10,6 +10,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use prost::Message;
 
 use crate::raft::convert;
+use crate::raft::history::{CONTRADICTED, contradicts};
 use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
 use dancu_store::storage::log::{LogEntry, LogStore};
 
@@ -118,7 +119,16 @@ impl RaftLogStorage<TypeConfig> for LogStorage {
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
-        self.log.save_committed(committed.as_ref().map(convert::log_id));
+        let (committed, last) = (committed.as_ref().map(convert::log_id), self.log.last());
+        // openraft calls this before it applies. It then reads the entries by index, and does not notice if they are missing or
+        // belong to another leader.
+        if let Some(id) = committed
+            && last.is_none_or(|last| last.index < id.index || contradicts(&id, &last))
+        {
+            tracing::error!(committed = ?id, ?last, "the log does not contain an entry that is about to be applied");
+            return Err(io::Error::other(CONTRADICTED));
+        }
+        self.log.save_committed(committed);
         Ok(())
     }
 
@@ -177,5 +187,23 @@ mod tests {
             let indexes: Vec<_> = entries.iter().map(|entry| entry.log_id.index).collect();
             assert_eq!(indexes, found, "from {start}");
         }
+    }
+
+    #[tokio::test]
+    async fn entry_that_the_log_lacks_is_not_committed() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = LogStore::open(dir.path(), &LogOptions::default(), Arc::new(())).unwrap();
+        let id = |term, index| store::LogId { term, leader_id: 1, index };
+        let entry = |id| {
+            let entry = store::Entry { log_id: Some(id), payload: Some(Payload::Blank(Blank {})) };
+            LogEntry { id, bytes: entry.encode_to_vec().into() }
+        };
+        log.append([id(1, 0), id(2, 1), id(2, 2)].map(entry).into(), Box::new(|result| result.unwrap()));
+        let mut storage = LogStorage::new(log.clone());
+        storage.save_committed(Some(convert::raft_log_id(&id(1, 0)))).await.unwrap();
+        for missing in [id(1, 4), id(2, 3), id(1, 2), id(3, 1)] {
+            storage.save_committed(Some(convert::raft_log_id(&missing))).await.unwrap_err();
+        }
+        assert_eq!(log.committed(), Some(id(1, 0)));
     }
 }

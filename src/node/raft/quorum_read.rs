@@ -116,7 +116,7 @@ impl Answers {
     }
 
     /// The proof by votes: the leader's read index.
-    fn read_index(&self, membership: &StoredMembership) -> Option<u64> {
+    fn read_index(&self, membership: &StoredMembership) -> Option<LogId> {
         let is_confirmed = |leader: &ConfirmResponse, index: &LogId| {
             let has_its_vote = |answer: &ConfirmResponse| {
                 let vote = answer.vote.as_ref();
@@ -127,7 +127,7 @@ impl Answers {
         };
         let alike = self.0.values().filter(|answer| answer.is_alike).map(|answer| &answer.response);
         let mut named = alike.filter_map(|answer| Some((answer, answer.read_index.as_ref()?)));
-        named.find(|(leader, index)| is_confirmed(leader, index)).map(|(_, index)| index.index)
+        named.find(|(leader, index)| is_confirmed(leader, index)).map(|(_, index)| *index)
     }
 
     /// The proof by logs: true if the state up to `applied` has everything that was committed.
@@ -146,8 +146,8 @@ fn leader_must_count(leader: &ConfirmResponse, known: Option<LogId>) -> bool {
 }
 
 impl Context {
-    /// Runs a ReadIndex round on a follower or learner. Returns the index that the local state must reach before it is read.
-    pub(super) async fn ask_voters(&self, voters: &Confirmations, leader: Option<u64>) -> Option<u64> {
+    /// Runs a ReadIndex round on a follower or learner. Returns the entry that the local state must reach before it is read.
+    pub(super) async fn ask_voters(&self, voters: &Confirmations, leader: Option<u64>) -> Option<LogId> {
         let me = *self.raft.node_id();
         let (vote, log_end) = (self.log.vote(), log_end(&self.raft, &self.log));
         let response = ConfirmResponse { vote, log_end, ..ConfirmResponse::default() };
@@ -208,7 +208,7 @@ impl Context {
         timeout(ROUND_TIMEOUT, proof).await.ok().flatten()
     }
 
-    fn proven(&self, answers: &Answers) -> Option<u64> {
+    fn proven(&self, answers: &Answers) -> Option<LogId> {
         let (applied, membership) = self.state.applied_membership()?;
         if let Some(index) = answers.read_index(&membership) {
             self.metrics.read_rounds_by_votes_total.inc();
@@ -217,7 +217,7 @@ impl Context {
         let is_complete = answers.all_end_by(&applied, &membership, &self.calls.me().lineage);
         is_complete.then(|| {
             self.metrics.read_rounds_by_logs_total.inc();
-            applied.index
+            applied
         })
     }
 }

@@ -43,7 +43,7 @@ impl Context {
     }
 
     /// Requests a read index from the leader; `None` if the leader does not return one in time.
-    pub(super) async fn ask_leader(&self, leader: u64) -> Option<u64> {
+    pub(super) async fn ask_leader(&self, leader: u64) -> Option<LogId> {
         let member = leader::member(&self.raft, leader)?;
         let request = ReadIndexRequest { vote: self.log.vote(), ..self.hashes() };
         match timeout(ROUND_TIMEOUT, self.calls.read_index(&member, request)).await {
@@ -55,10 +55,7 @@ impl Context {
                 if let Some(mark) = &response.state {
                     self.agreement.compare(&self.raft, leader, mark);
                 }
-                if let Some(committed) = response.committed {
-                    self.learn_commit(&committed);
-                }
-                Some(response.index)
+                response.committed.inspect(|committed| self.learn_commit(committed))
             }
             Ok(Err(status)) => {
                 tracing::debug!(leader, code = ?status.code(), "the leader did not confirm a read index");

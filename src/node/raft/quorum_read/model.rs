@@ -254,7 +254,7 @@ impl Model {
             let node = &self.nodes[reader];
             let (applied, membership) = (node.log[node.applied].0, node.membership(node.applied));
             let seen = match by_votes {
-                true => answers.read_index(&membership),
+                true => answers.read_index(&membership).map(|id| id.index),
                 false => {
                     let is_complete = answers.all_end_by(&applied, &membership, &Lineage::default());
                     is_complete.then_some(applied.index)
