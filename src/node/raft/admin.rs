@@ -15,7 +15,7 @@ use dancu_proto::peer::{AdminRequest, AdminResponse, AdoptResponse, admin_reques
 use dancu_proto::registry::RequestContext;
 use dancu_proto::store::{AllocateNode, Command, Reply, RetireNode, command, reply};
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::errors::{ClientWriteError, RaftError};
+use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, Instant as _, RaftMetrics};
 use tokio::time::Instant;
 
@@ -46,9 +46,12 @@ fn state(what: impl Into<String>) -> Error {
 }
 
 fn membership_error(error: &RaftError<TypeConfig, ClientWriteError<TypeConfig>>) -> Error {
-    match error.forward_to_leader() {
-        Some(_) => Error::NotReady("this node is not the leader".to_owned()),
-        None => state(format!("the membership was not changed: {error}")),
+    match error.api_error() {
+        Some(
+            ClientWriteError::ForwardToLeader(_)
+            | ClientWriteError::ChangeMembershipError(ChangeMembershipError::UncommittedLeaderLog(_)),
+        ) => Error::NotReady("this node is not an established leader".to_owned()),
+        _ => state(format!("the membership was not changed: {error}")),
     }
 }
 

@@ -4,6 +4,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use dancu_runtime::metrics::Metrics;
+use tokio_util::sync::CancellationToken;
 
 use crate::raft::agreement::Agreement;
 use crate::raft::catching_up::CatchingUp;
@@ -39,6 +40,8 @@ pub struct Parts {
     pub catching_up: CatchingUp,
     /// Whether this node makes progress.
     pub stalls: Stalls,
+    /// Canceled before Raft stops, so that callers stop waiting, because openraft reports abandoned calls as errors.
+    pub stopping: CancellationToken,
     pub metrics: Arc<Metrics>,
 }
 

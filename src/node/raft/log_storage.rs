@@ -4,7 +4,6 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 
 use bytes::Bytes;
-use futures::Stream;
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use prost::Message;
@@ -17,9 +16,6 @@ use dancu_store::storage::log::{LogEntry, LogStore};
 /// Maximum size of a replication request in bytes. openraft has no such limit, and a heartbeat must not be queued behind more
 /// data than this. A request always carries at least one entry, however large.
 const MAX_REPLICATED_BYTES: usize = 1 << 20;
-
-/// Maximum bytes that apply reads from the log at a time.
-const MAX_APPLIED_BYTES: usize = 2 << 20;
 
 /// The log store as openraft sees it.
 #[derive(Clone)]
@@ -57,26 +53,6 @@ impl LogStorage {
 }
 
 impl RaftLogReader<TypeConfig> for LogStorage {
-    async fn entries_stream<RB>(
-        &mut self,
-        range: RB,
-    ) -> impl Stream<Item = Result<Entry, io::Error>> + OptionalSend
-    where
-        RB: RangeBounds<u64> + Clone + std::fmt::Debug + OptionalSend,
-    {
-        // A node that is catching up applies many entries at once, so they are read in chunks.
-        let (from, to) = self.bounds(&range);
-        let pieces = futures::stream::try_unfold((self.clone(), from), move |(storage, from)| async move {
-            if from >= to {
-                return Ok(None);
-            }
-            let entries = storage.read(from, to, MAX_APPLIED_BYTES)?;
-            let next = from + entries.len() as u64;
-            Ok::<_, io::Error>(Some((futures::stream::iter(entries.into_iter().map(Ok)), (storage, next))))
-        });
-        Box::pin(futures::TryStreamExt::try_flatten(pieces))
-    }
-
     async fn try_get_log_entries<RB>(&mut self, range: RB) -> Result<Vec<Entry>, io::Error>
     where
         RB: RangeBounds<u64> + Clone + std::fmt::Debug + OptionalSend,
@@ -86,11 +62,7 @@ impl RaftLogReader<TypeConfig> for LogStorage {
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
-        let entries = self.read(start, end, MAX_REPLICATED_BYTES)?;
-        // If `trimming` has given up on the follower, the first entries may be purged, and openraft would send the rest with a
-        // gap. Return no entries instead, which makes `until_purged` end the stream.
-        let follow = entries.first().is_some_and(|first| first.log_id.index == start);
-        Ok(if follow { entries } else { Vec::new() })
+        self.read(start, end, MAX_REPLICATED_BYTES)
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -169,25 +141,6 @@ mod tests {
 
     use super::*;
     use dancu_store::storage::log::LogOptions;
-
-    #[tokio::test]
-    async fn entries_after_a_purged_one_are_not_replicated() {
-        let dir = tempfile::tempdir().unwrap();
-        let log = LogStore::open(dir.path(), &LogOptions::default(), Arc::new(())).unwrap();
-        let id = |index| store::LogId { term: 1, leader_id: 1, index };
-        let entry = |index| {
-            let entry = store::Entry { log_id: Some(id(index)), payload: Some(Payload::Blank(Blank {})) };
-            LogEntry { id: id(index), bytes: entry.encode_to_vec().into() }
-        };
-        log.append((0..6).map(entry).collect(), Box::new(|result| result.unwrap()));
-        log.purge(id(2));
-        let mut storage = LogStorage::new(log);
-        for (start, found) in [(3, vec![3, 4, 5]), (5, vec![5]), (2, vec![]), (0, vec![])] {
-            let entries = storage.limited_get_log_entries(start, 6).await.unwrap();
-            let indexes: Vec<_> = entries.iter().map(|entry| entry.log_id.index).collect();
-            assert_eq!(indexes, found, "from {start}");
-        }
-    }
 
     #[tokio::test]
     async fn entry_that_the_log_lacks_is_not_committed() {

@@ -65,9 +65,33 @@
 //! to the state machine before the entry is durable on this node's own disk. The state is written without an fsync, yet that
 //! write could still reach the disk first. `StateMachine` therefore applies an entry only once the local log is durable up to it.
 //!
-//! Deliberately absent:
+//! # Departures from openraft
 //!
-//! - Lease reads. A voter forgets the leader's lease when it restarts, so the leases of an old and a new leader may overlap.
+//! **This layer may delay or drop Raft's messages, but never strengthens them.** Raft tolerates any delay or loss. It does not
+//! tolerate a vote paired with a value that was read later, because the node may have been deposed in between. The simulation
+//! checks this rule on every message (`simulation/invariants/messages.rs`).
+//!
+//! | where | departure | why it is safe |
+//! |---|---|---|
+//! | `peer::mark`, `peer::server::acknowledging`, `agreement` | An acknowledgment waits for a comparison of states. | It is only delayed or dropped. Raft never sees the mark. |
+//! | `peer::commit_piggyback` | A request without entries is dropped if another one follows. | The next request has the same vote and at least the same commit index. |
+//! | `peer::network` | Heartbeats share a stream. | Raft answers each one. A timeout discards the stream, so responses cannot be mixed up. |
+//! | `peer::stream_end`, `peer::server::backlog` | Streams end or pause. | Loss and delay. |
+//! | `peer::append`, `history`, `peer_incarnations` | Requests are refused, and vote requests are withheld. | Loss. The checks see the request exactly as Raft would. |
+//! | `peer::snapshot` | An interrupted transfer resumes. | It keeps its original vote and snapshot, which has only committed entries. |
+//! | `peer::server` | The leader that authorized a leadership transfer is inferred from the term. | It only lifts a lease, which affects timing alone. |
+//! | `read_index` | A read index reaches Raft as a synthetic heartbeat. | The vote is derived from the entry's id, so the entry is in that leader's log, and that leader reported it as committed. |
+//! | `leadership`, `quorum_read` | ReadIndex rounds bypass Raft. | Quorums intersect; both files have the proof. The read index is sampled before the vote. |
+//! | `barrier`, `age` | Reads wait for the state machine directly. | They wait for a log id, which identifies all entries up to it. |
+//! | `timers`, `stall` | Our timers start heartbeats and elections, and a leader may stay silent. | Timing only. |
+//! | `proposer` | Writes are decided on uncommitted state. | An entry is appended only under the leadership that decided it, takes effect only on the state that it names, and is acknowledged after its commit. |
+//! | `state_machine` | Applying waits for the local disk, and a snapshot waits for a quorum's hashes. | Delay. Truncating the log lowers its durable position. |
+//! | `trimming` | We decide when to take snapshots and purge. | openraft purges only what a snapshot covers and no stream reads. |
+//! | `voter_change` | A leader completes an abandoned change of voters. | It is an ordinary step of joint consensus. |
+//!
+//! # Deliberately absent
+//!
+//! - Lease reads. They would make linearizability depend on clocks.
 //! - More than one Raft group, although peer calls already carry a group id in the header `dancu-group`.
 //! - Tolerating a follower whose log has lost acknowledged entries. openraft's option `allow_log_reversion` stays unset.
 

@@ -33,7 +33,6 @@ use crate::raft::peer::channel::Me;
 use crate::raft::peer::client::PeerCalls;
 use crate::raft::peer::network::NetworkFactory;
 use crate::raft::peer::progress::Receiving;
-use crate::raft::peer::server::Installing;
 use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::presence::Presence;
 use crate::raft::proposer::{Proposer, Submission};
@@ -102,16 +101,12 @@ pub struct Replica {
     pub archiving: Option<Archiving>,
     /// The progress of a snapshot being received.
     pub receiving: Receiving,
-    /// Locked while a snapshot is handed over to Raft.
-    pub installing: Installing,
     /// The result of this node's contact with the voters.
     pub contact: Contact,
     /// The voters of the replaced cluster that are still running.
     pub(crate) former_voters: FormerVoters,
     /// Locks for operations that run one at a time.
     pub locks: Locks,
-    /// Canceled before Raft stops, so that callers stop waiting, because openraft reports abandoned calls as errors.
-    pub stopping: CancellationToken,
     /// The write queue, used while this node is the leader.
     pub proposer: Proposer,
     /// This node's settings for raising the cluster version.
@@ -170,13 +165,13 @@ impl Replica {
             advertised: AdvertisedCommit::default(),
             catching_up: CatchingUp::default(),
             stalls: Stalls::default(),
+            stopping: CancellationToken::new(),
             metrics,
         };
         let context = Context {
             raft: start_raft(&config.raft, &identity, &parts).await.map_err(StartError::Replica)?,
             parts,
         };
-        let stopping = CancellationToken::new();
         let replica = Arc::new(Self {
             identity,
             member,
@@ -189,13 +184,11 @@ impl Replica {
             receipts,
             archiving,
             receiving: Receiving::default(),
-            installing: Installing::default(),
             contact: Contact::default(),
             former_voters: FormerVoters::default(),
             locks: Locks::default(),
             levels: Levels::new(config),
-            proposer: Proposer::start(&context, config.raft.clone(), stopping.clone()),
-            stopping,
+            proposer: Proposer::start(&context, config.raft.clone(), context.stopping.clone()),
             encryption: encryption::Progress::default(),
             is_open: OnceLock::new(),
             context,
@@ -405,12 +398,8 @@ impl Replica {
         self.stopping.cancel();
         self.timers.stop().await;
         self.barrier.stop().await;
-        // Runs in its own task: if openraft's shutdown future is canceled, its next check of whether it is running panics.
-        let raft = self.raft.clone();
-        let stopping = tokio::spawn(async move { raft.shutdown().await });
-        match tokio::time::timeout(STOP_TIMEOUT, stopping).await {
-            Ok(Ok(Ok(()))) => {}
-            Ok(Ok(Err(error))) => tracing::warn!(%error, "Raft did not stop cleanly"),
+        match tokio::time::timeout(STOP_TIMEOUT, self.raft.try_shutdown()).await {
+            Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(%error, "Raft did not stop cleanly"),
             Err(_) => tracing::warn!("Raft did not stop in time: its disk may hang"),
         }
@@ -459,6 +448,7 @@ fn openraft_config(config: &RaftConfig, identity: &Identity) -> Result<Config, o
     Config {
         cluster_name: identity.cluster_id.clone(),
         enable_tick: false,
+        enable_elect: false,
         heartbeat_interval: lease - 2,
         election_timeout_min: lease - 1,
         election_timeout_max: lease,
@@ -469,9 +459,9 @@ fn openraft_config(config: &RaftConfig, identity: &Identity) -> Result<Config, o
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         api_channel_size: Some(8192),
-        backoff: "50ms 100ms 200ms ..1s".to_owned(),
+        backoff: Some("50ms 100ms 200ms ..1s".to_owned()),
         enable_pre_vote: Some(true),
-        // By default a restarted leader would serve reads that lack entries which it acknowledged (openraft #1511).
+        // By default a restarted leader would start an election without a pre-vote, and so depose its successor.
         enable_leader_restore: Some(false),
         ..Config::default()
     }

@@ -113,7 +113,7 @@ impl Limits {
 
     /// True if a leader that has had no response from a quorum for this long must pause its heartbeats. It may still reach some
     /// voters and keep them from electing a leader that does have a quorum (openraft #2080). Pauses alternate with periods of
-    /// heartbeats.
+    /// heartbeats. openraft's `quorum_loss_probe_interval` is fixed, whereas a pause must outlast the adaptive election timeout.
     fn is_silent(self, unanswered: Duration) -> bool {
         let beyond = unanswered.saturating_sub(self.max);
         !beyond.is_zero() && (beyond.as_millis() / (2 * self.max).as_millis().max(1)).is_multiple_of(2)

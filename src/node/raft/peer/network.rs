@@ -7,10 +7,13 @@
 //!   cost of setting up a call.
 //! - Each vote request gets a new `Network`. These instances share one open connection to the target node, so that a vote request
 //!   does not have to wait for a handshake.
+//!
+//! openraft never cancels a request in flight, not even when it stops. Timeouts and shutdown are therefore enforced here.
 
 use std::future::Future;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use dancu_proto::cluster::Member;
 use dancu_proto::peer;
@@ -24,10 +27,11 @@ use openraft::network::{
     RaftNetworkFactory,
 };
 use openraft::raft::{
-    AppendEntriesRequest, SnapshotResponse, StreamAppendError, StreamAppendResult, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, SnapshotResponse, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use prost::Message;
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use tonic::{Code, Status};
 
@@ -37,14 +41,14 @@ use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, To};
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::snapshot::{Transfer, pace_for};
-use crate::raft::peer::stream_end::{too_far_behind, until_aborted, until_purged, with_response_limit};
+use crate::raft::peer::stream_end::{RESPONSE_TIMEOUT, too_far_behind, until_aborted, with_response_limit};
 use crate::raft::peer::{commit_piggyback, mark};
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
 use dancu_store::storage::state::Snapshot;
 use dancu_store::testing::defect::{self, Defect};
 
 /// A follower's response.
-pub(super) type AppendResult = Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>;
+pub(super) type AppendResult = Result<openraft::raft::AppendResult<TypeConfig>, RPCError<TypeConfig>>;
 
 /// Creates the networks of this node.
 pub struct NetworkFactory(pub Parts);
@@ -110,18 +114,60 @@ impl Network {
         usable(&self.urgent)
     }
 
-    /// Returns an error if this node must not ask for votes.
-    async fn stand(&self) -> Result<(), RPCError<TypeConfig>> {
+    /// Returns the client for a vote request, or an error if this node must not ask for votes.
+    async fn stand(&self) -> Result<Client, RPCError<TypeConfig>> {
         if self.parts.may_stand().await {
-            return Ok(());
+            return self.urgent();
         }
         let why =
             "this node cannot lead: it lacks an entry that is known to be committed, or its disk is stalled";
         Err(RPCError::Unreachable(Unreachable::from_string(why)))
     }
 
-    /// Sends one request on the persistent stream and waits for its response.
-    async fn exchange(&mut self, request: peer::AppendRequest) -> AppendResult {
+    /// Opens an append stream, and returns the follower's responses.
+    async fn replicate(
+        &self,
+        mut requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
+    ) -> Result<BoxStream<'static, AppendResult>, RPCError<TypeConfig>> {
+        let Some(first) = requests.next().await else { return Ok(Box::pin(futures::stream::empty())) };
+        // A yielding leader must stay silent, and retries of a rejected or broken stream would act as heartbeats.
+        if self.parts.stalls.is_yielding() {
+            return Err(RPCError::Unreachable(Unreachable::from_string("this leader yields")));
+        }
+        let (mut client, vote) = (self.client()?, convert::vote(&first.vote));
+        let requests = futures::stream::iter([first]).chain(requests);
+        if defect::has(Defect::AckBeforeCommit) {
+            return Ok(premature_acks(client, requests, self.parts.advertised.clone()));
+        }
+        let requests = commit_piggyback::coalesce(requests);
+        let sent = Arc::new(AtomicU64::new(0));
+        let (counted, parts) = (sent.clone(), self.parts.clone());
+        let requests = requests.map(move |request| {
+            counted.fetch_add(1, Ordering::Relaxed);
+            marked_request(&request, &parts)
+        });
+        let answers =
+            limited(RESPONSE_TIMEOUT, &self.parts.stopping, answered(client.append(requests))).await?;
+        let (incarnations, calls, target) =
+            (self.parts.incarnations.clone(), self.parts.calls.clone(), self.target);
+        let answers = answers.map(move |answer| {
+            let answer = answer.map_err(|status| failed(&status))?;
+            calls.offers.record(target, answer.level);
+            append_answer(answer).inspect(|answer| {
+                if let Ok(Some(id)) = answer {
+                    incarnations.acknowledged(target, vote, convert::log_id(id));
+                }
+            })
+        });
+        let answers =
+            until_aborted(with_response_limit(answers, sent), self.parts.catching_up.aborted(target));
+        Ok(Box::pin(answers.take_until(self.parts.stopping.clone().cancelled_owned())))
+    }
+
+    /// Sends a heartbeat on the persistent stream and waits for its response.
+    async fn heartbeat(&mut self, request: AppendEntriesRequest<TypeConfig>) -> AppendResult {
+        let keep_from = self.parts.catching_up.kept_from();
+        let request = peer::AppendRequest { keep_from, ..marked_request(&request, &self.parts) };
         let exchanged = match self.kept.take() {
             Some(stream) => stream.exchange(request).await,
             None => {
@@ -144,11 +190,24 @@ fn usable(client: &Result<Client, String>) -> Result<Client, RPCError<TypeConfig
     client.clone().map_err(|why| RPCError::Unreachable(Unreachable::from_string(why)))
 }
 
-/// Awaits the response of a unary call. openraft applies the timeout.
+/// Awaits the response of a unary call.
 async fn answered<T>(
     call: impl Future<Output = Result<tonic::Response<T>, Status>>,
 ) -> Result<T, RPCError<TypeConfig>> {
     call.await.map(tonic::Response::into_inner).map_err(|status| failed(&status))
+}
+
+/// Cancels a call when its timeout expires or this node stops.
+async fn limited<T>(
+    limit: Duration,
+    stopping: &CancellationToken,
+    call: impl Future<Output = Result<T, RPCError<TypeConfig>>>,
+) -> Result<T, RPCError<TypeConfig>> {
+    match stopping.run_until_cancelled(tokio::time::timeout(limit, call)).await {
+        Some(Ok(result)) => result,
+        Some(Err(_)) => Err(failed(&Status::unavailable("the peer did not respond in time"))),
+        None => Err(failed(&Status::unavailable("this node is stopping"))),
+    }
 }
 
 /// Converts a failed call for openraft, which backs off from an unreachable node and retries at once after other errors.
@@ -191,8 +250,10 @@ fn append_answer(response: peer::AppendResponse) -> AppendResult {
     use peer::append_response::Result as Answer;
     Ok(match response.result {
         Some(Answer::Done(done)) => Ok(done.log_id.as_ref().map(convert::raft_log_id)),
-        Some(Answer::Conflict(id)) => Err(StreamAppendError::Conflict(convert::raft_log_id(&id))),
-        Some(Answer::HigherVote(vote)) => Err(StreamAppendError::HigherVote(convert::raft_vote(&vote))),
+        Some(Answer::Conflict(id)) => {
+            Err(AppendError::Conflict { log_id: convert::raft_log_id(&id), hint: None })
+        }
+        Some(Answer::HigherVote(vote)) => Err(AppendError::HigherVote(convert::raft_vote(&vote))),
         None => return Err(malformed(&Malformed("append response"))),
     })
 }
@@ -201,63 +262,22 @@ impl NetStreamAppend<TypeConfig> for Network {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> BoxFuture<'s, Result<BoxStream<'s, AppendResult>, RPCError<TypeConfig>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
             match self.appends {
-                Appends::Streamed => {
-                    let log = self.parts.log.clone();
-                    let mut input = until_purged(input, move || log.purged().map(|id| id.index));
-                    // openraft waits out its backoff before it yields the first request. Start the call only then, or this node
-                    // would reconnect to an unreachable node in a tight loop.
-                    let Some(first) = input.next().await else {
-                        return Ok(Box::pin(futures::stream::empty()) as BoxStream<'s, AppendResult>);
-                    };
-                    // A yielding leader must stay silent, and retries of a rejected or broken stream would act as heartbeats.
-                    if self.parts.stalls.is_yielding() {
-                        return Err(RPCError::Unreachable(Unreachable::from_string("this leader yields")));
-                    }
-                    let vote = convert::vote(&first.vote);
-                    let outgoing = futures::stream::iter([first]).chain(input);
-                    if defect::has(Defect::AckBeforeCommit) {
-                        return Ok(premature_acks(self.client()?, outgoing, self.parts.advertised.clone()));
-                    }
-                    let sent = Arc::new(AtomicU64::new(0));
-                    let (counted, parts) = (sent.clone(), self.parts.clone());
-                    let outgoing = commit_piggyback::coalesce(outgoing).map(move |request| {
-                        counted.fetch_add(1, Ordering::Relaxed);
-                        marked_request(&request, &parts)
-                    });
-                    let answers = self.client()?.append(outgoing).await.map_err(|status| failed(&status))?;
-                    let (incarnations, calls) = (self.parts.incarnations.clone(), self.parts.calls.clone());
-                    let target = self.target;
-                    let answers = answers.into_inner().map(move |answer| match answer {
-                        Ok(answer) => {
-                            calls.offers.record(target, answer.level);
-                            append_answer(answer).inspect(|answer| {
-                                if let Ok(Some(id)) = answer {
-                                    incarnations.acknowledged(target, vote, convert::log_id(id));
-                                }
-                            })
-                        }
-                        Err(status) => Err(failed(&status)),
-                    });
-                    let answers = with_response_limit(answers, sent);
-                    let aborted = self.parts.catching_up.aborted(self.target);
-                    Ok(Box::pin(until_aborted(answers, aborted)) as BoxStream<'s, AppendResult>)
-                }
+                Appends::Streamed => self.replicate(input).await,
                 Appends::OneByOne => {
-                    let answers = futures::stream::unfold((self, input), |(network, mut input)| async move {
-                        let request = input.next().await?;
-                        let keep_from = network.parts.catching_up.kept_from();
-                        let request =
-                            peer::AppendRequest { keep_from, ..marked_request(&request, &network.parts) };
-                        let answer = network.exchange(request).await;
-                        Some((answer, (network, input)))
-                    });
+                    let limit = option.hard_ttl();
+                    let answers =
+                        futures::stream::unfold((self, input), move |(network, mut input)| async move {
+                            let (request, stopping) = (input.next().await?, network.parts.stopping.clone());
+                            let answer = limited(limit, &stopping, network.heartbeat(request)).await;
+                            Some((answer, (network, input)))
+                        });
                     Ok(Box::pin(answers) as BoxStream<'s, AppendResult>)
                 }
             }
@@ -300,7 +320,7 @@ fn vote_request(rpc: &VoteRequest<TypeConfig>) -> peer::VoteRequest {
     peer::VoteRequest {
         vote: Some(convert::vote(&rpc.vote)),
         last_log_id: rpc.last_log_id.as_ref().map(convert::log_id),
-        leadership_transfer: rpc.leadership_transfer,
+        leadership_transfer: rpc.leadership_transfer_from.is_some(),
     }
 }
 
@@ -314,21 +334,19 @@ impl NetVote<TypeConfig> for Network {
     async fn vote(
         &mut self,
         rpc: VoteRequest<TypeConfig>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.stand().await?;
-        let mut client = self.urgent()?;
-        vote_response(&answered(client.vote(vote_request(&rpc))).await?)
+        let call = async { answered(self.stand().await?.vote(vote_request(&rpc))).await };
+        vote_response(&limited(option.hard_ttl(), &self.parts.stopping, call).await?)
     }
 
     async fn pre_vote(
         &mut self,
         rpc: VoteRequest<TypeConfig>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        self.stand().await?;
-        let mut client = self.urgent()?;
-        vote_response(&answered(client.pre_vote(vote_request(&rpc))).await?)
+        let call = async { answered(self.stand().await?.pre_vote(vote_request(&rpc))).await };
+        vote_response(&limited(option.hard_ttl(), &self.parts.stopping, call).await?)
     }
 }
 
@@ -376,7 +394,7 @@ impl NetTransferLeader<TypeConfig> for Network {
     async fn transfer_leader(
         &mut self,
         req: TransferLeaderRequest<TypeConfig>,
-        _option: RPCOption,
+        option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RPCError<TypeConfig>> {
         let message = peer::TransferLeaderRequest {
             from_leader: Some(convert::vote(req.from_leader())),
@@ -384,7 +402,8 @@ impl NetTransferLeader<TypeConfig> for Network {
             last_log_id: req.last_log_id().map(convert::log_id),
         };
         let mut client = self.urgent()?;
-        let response = answered(client.transfer_leader(message)).await?;
+        let call = answered(client.transfer_leader(message));
+        let response = limited(option.hard_ttl(), &self.parts.stopping, call).await?;
         Ok(match response.refused.as_str() {
             "" => Ok(()),
             _ => {

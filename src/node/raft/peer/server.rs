@@ -3,6 +3,7 @@
 
 mod acknowledging;
 mod admission;
+mod backlog;
 mod forwarding;
 mod reading;
 
@@ -12,14 +13,14 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::future::ready;
 use futures::{Stream, StreamExt, TryStreamExt};
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::raft::{StreamAppendError, StreamAppendResult, TransferLeaderRequest};
+use openraft::raft::{AppendError, AppendResult, TransferLeaderRequest};
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
-pub use self::acknowledging::Installing;
 use dancu_domain::level::{HIGHEST, LOWEST};
 use dancu_proto::cluster::Member;
 use dancu_proto::peer::peer_server::{Peer, PeerServer};
@@ -37,7 +38,8 @@ use dancu_proto::store::SnapshotManifest;
 use dancu_runtime::cork::Corked;
 use dancu_runtime::machine::Connection;
 
-use self::acknowledging::{DrainOnDrop, PendingAppends};
+use self::acknowledging::PendingAppends;
+use self::backlog::Backlog;
 use crate::raft::convert::{self, Malformed};
 use crate::raft::error::Error;
 use crate::raft::identify::Admitted;
@@ -76,6 +78,7 @@ pub async fn serve<I: Connection>(
         offered: Mutex::default(),
         installing: Arc::default(),
         refusals: Refusals::default(),
+        backlog: Arc::default(),
         end: end.clone(),
     })
     .max_decoding_message_size(MAX_MESSAGE_BYTES)
@@ -93,6 +96,12 @@ pub async fn serve<I: Connection>(
     }
 }
 
+/// Has no effect.
+#[deprecated = "openraft orders snapshots and entries itself"]
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct Installing;
+
 /// The responses on a stream.
 type ResponseStream<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
 
@@ -104,6 +113,7 @@ struct PeerService {
     installing: Arc<tokio::sync::Mutex<()>>,
     /// Append requests that were unreadable.
     refusals: Refusals,
+    backlog: Arc<Backlog>,
     /// Canceled when the node stops.
     end: CancellationToken,
 }
@@ -137,21 +147,29 @@ fn fatal(error: impl std::fmt::Display) -> Status {
     Status::unavailable(error.to_string())
 }
 
-fn append_response(result: StreamAppendResult<TypeConfig>, level: u32) -> AppendResponse {
+fn append_response(result: AppendResult<TypeConfig>, level: u32) -> AppendResponse {
     use append_response::Result as Answer;
     let answer = match result {
         Ok(log_id) => Answer::Done(AppendDone { log_id: log_id.as_ref().map(convert::log_id) }),
-        Err(StreamAppendError::Conflict(log_id)) => Answer::Conflict(convert::log_id(&log_id)),
-        Err(StreamAppendError::HigherVote(vote)) => Answer::HigherVote(convert::vote(&vote)),
+        Err(AppendError::Conflict { log_id, .. }) => Answer::Conflict(convert::log_id(&log_id)),
+        Err(AppendError::HigherVote(vote)) => Answer::HigherVote(convert::vote(&vote)),
     };
     AppendResponse { result: Some(answer), level }
 }
 
-fn raft_vote_request(request: &VoteRequest) -> Result<openraft::raft::VoteRequest<TypeConfig>, Status> {
+fn raft_vote_request(
+    replica: &Replica,
+    request: &VoteRequest,
+) -> Result<openraft::raft::VoteRequest<TypeConfig>, Status> {
+    let vote = convert::required_vote(request.vote.as_ref()).map_err(|e| malformed(&e))?;
+    // The request does not say which leader handed over, but its successor stands in the next term. This only lifts the lease,
+    // which no read relies on.
+    let predecessor = replica.log.vote().filter(|held| Some(held.term) == vote.leader_id.term.checked_sub(1));
+    let predecessor = predecessor.map(|held| Vote::new_committed(held.term, held.node_id));
     Ok(openraft::raft::VoteRequest {
-        vote: convert::required_vote(request.vote.as_ref()).map_err(|e| malformed(&e))?,
+        vote,
         last_log_id: request.last_log_id.as_ref().map(convert::raft_log_id),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer_from: predecessor.filter(|_| request.leadership_transfer),
     })
 }
 
@@ -172,31 +190,32 @@ impl Peer for PeerService {
         request: Request<Streaming<AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
         let (replica, from) = self.admit_central(&request)?.verified().await?;
-        let receiver = replica.clone();
-        let (catching_up, stalls) = (replica.catching_up.clone(), replica.stalls.clone());
-        let requests = request.into_inner().inspect_ok(move |request| {
-            stalls.called_by(from);
-            if let Some(index) = request.keep_from {
-                catching_up.record_kept_by_leader(index);
+        let (receiver, backlog) = (replica.clone(), self.backlog.clone());
+        let requests = request.into_inner().and_then(move |request| {
+            let (receiver, backlog) = (receiver.clone(), backlog.clone());
+            async move {
+                receiver.stalls.called_by(from);
+                if let Some(index) = request.keep_from {
+                    receiver.catching_up.record_kept_by_leader(index);
+                }
+                let bytes = request.entries.iter().map(Bytes::len).sum();
+                backlog
+                    .admit(bytes, receiver.log.committed().map(|id| id.index), receiver.state.watch())
+                    .await;
+                Ok(request)
             }
         });
         let reader = Arc::new(Reader::new(replica.clone(), from, self.refusals.clone()));
-        let read = reader.clone();
-        let requests = requests
-            .scan((), move |(), request| ready(read.read(request).filter(|(it, _)| receiver.accepts(it))));
         let unanswered = Arc::new(PendingAppends::default());
-        let (adding, receiver) = (unanswered.clone(), replica.clone());
-        let requests = requests.then(move |(request, state)| {
+        let (read, adding, receiver) = (reader.clone(), unanswered.clone(), replica.clone());
+        let accept = move |request| {
+            let (request, state) = read.read(request).filter(|(request, _)| receiver.accepts(request))?;
             acknowledging::prefetch(&receiver, &request);
-            let (adding, installing) = (adding.clone(), receiver.installing.clone());
-            async move {
-                adding.add(&installing, request.vote, state).await;
-                request
-            }
-        });
-        let gone = CancellationToken::new();
-        let requests = requests.take_until(self.end.clone().cancelled_owned());
-        let answers = replica.raft.stream_append(requests.take_until(gone.clone().cancelled_owned()));
+            adding.add(request.vote, state);
+            Some(request)
+        };
+        let requests = requests.scan((), move |(), request| ready(accept(request)));
+        let answers = replica.raft.stream_append(requests.take_until(self.end.clone().cancelled_owned()));
         let follower = replica.clone();
         let answers = answers.then(move |answer| {
             let (follower, unanswered) = (follower.clone(), unanswered.clone());
@@ -206,7 +225,6 @@ impl Peer for PeerService {
                 Ok(append_response(answer, follower.offered_level()))
             }
         });
-        let answers = DrainOnDrop::new(answers, gone);
         // Tell the leader why the remaining requests get no response.
         let refusal = futures::stream::once(async move { reader.refusal() });
         let answers = answers.chain(refusal.filter_map(|refusal| ready(refusal.map(Err))));
@@ -223,13 +241,15 @@ impl Peer for PeerService {
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
         let (replica, _) = self.admit_central(&request)?.verified().await?;
-        let response = replica.raft.vote(raft_vote_request(request.get_ref())?).await.map_err(fatal)?;
+        let response =
+            replica.raft.vote(raft_vote_request(&replica, request.get_ref())?).await.map_err(fatal)?;
         Ok(vote_response(&response))
     }
 
     async fn pre_vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
         let (replica, _) = self.admit_central(&request)?.verified().await?;
-        let response = replica.raft.pre_vote(raft_vote_request(request.get_ref())?).await.map_err(fatal)?;
+        let response =
+            replica.raft.pre_vote(raft_vote_request(&replica, request.get_ref())?).await.map_err(fatal)?;
         Ok(vote_response(&response))
     }
 
@@ -500,10 +520,15 @@ async fn install(replica: &Replica, vote: Vote, received: Offered) -> Result<Sen
     };
     tracing::info!(snapshot = snapshot.manifest().id, "the snapshot is complete: installing it");
     let meta = convert::snapshot_meta(snapshot.manifest()).map_err(|e| malformed(&e))?;
+    // openraft panics if a deposed leader sends a snapshot with entries of its successor.
+    if meta.last_log_id.is_some_and(|last| last.leader_id > vote.leader_id) {
+        return Err(Status::failed_precondition("the sender is no longer the leader"));
+    }
     if !replica.agrees_with(&convert::vote(&vote), meta.last_log_id.as_ref().map(convert::log_id)) {
         return Err(Status::unavailable("this node is out of service"));
     }
-    let response = replica.installing.install(replica, vote, RaftSnapshot { meta, snapshot }).await?;
+    let response =
+        replica.raft.install_full_snapshot(vote, RaftSnapshot { meta, snapshot }).await.map_err(fatal)?;
     replica.agreement.installed();
     Ok(SendSnapshotResponse { vote: Some(convert::vote(&response.vote)) })
 }

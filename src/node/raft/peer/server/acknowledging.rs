@@ -1,4 +1,4 @@
-//! Decides when this node may acknowledge a leader's entries, and when Raft may install a snapshot.
+//! Decides when this node may acknowledge a leader's entries.
 //!
 //! An entry is acknowledged only if this node's state (its replicated database) matches the leader's. For example, suppose that a
 //! request contains entries 41 to 44, and the hash of the leader's state after entry 40:
@@ -15,28 +15,19 @@
 //! once, for this check and for applying the entry (see `storage::state::prepared`).
 
 use std::collections::VecDeque;
-use std::future::ready;
-use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::task::{Context, Poll};
 
 use dancu_proto::peer::StateMark;
 use dancu_runtime::background::Caller;
 use dancu_runtime::{machine, reads};
-use futures::stream::{BoxStream, Fuse, FusedStream};
-use futures::{Stream, StreamExt};
-use openraft::raft::{AppendEntriesRequest, SnapshotResponse};
+use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
-use tokio::runtime::Handle;
-use tokio::sync::{OwnedRwLockReadGuard, RwLock, oneshot};
-use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use crate::raft::agreement::StateCheck;
 use crate::raft::replica::Replica;
 use crate::raft::state_machine::MAX_INLINE_BYTES;
-use crate::raft::types::{LogId, Payload, Proposal, RaftSnapshot, TypeConfig, Vote};
+use crate::raft::types::{LogId, Payload, Proposal, TypeConfig, Vote};
 use crate::raft::{convert, leader};
 use dancu_store::storage::log::LogEntry;
 use dancu_store::testing::defect::{self, Defect};
@@ -55,15 +46,12 @@ struct Request {
     state: Option<StateMark>,
     /// Marks the leader, and through it the clients that write, as waiting callers to which background work gives way.
     _caller: Caller,
-    _turn: OwnedRwLockReadGuard<()>,
 }
 
 impl PendingAppends {
-    /// Records a request before it is passed to Raft. Waits while a snapshot is being handed to Raft.
-    pub async fn add(&self, installing: &Installing, vote: Vote, state: Option<StateMark>) {
-        let _turn = installing.0.clone().read_owned().await;
-        let request = Request { vote, state, _caller: Caller::waits(), _turn };
-        self.requests.lock().push_back(request);
+    /// Records a request before it is passed to Raft.
+    pub fn add(&self, vote: Vote, state: Option<StateMark>) {
+        self.requests.lock().push_back(Request { vote, state, _caller: Caller::waits() });
     }
 
     /// Checks that the first request may be acknowledged up to the entry `last`, and removes it.
@@ -145,112 +133,4 @@ async fn has_replaced(replica: &Replica, entry: &LogEntry) -> Result<bool, Statu
         }
     };
     found.inspect_err(|error| replica.fault.declare(error.to_string())).map_err(super::fatal)
-}
-
-/// Raft's responses to one append stream.
-///
-/// When the leader disconnects, this ends the stream of requests but keeps draining Raft's outstanding responses. Otherwise the
-/// pending requests, and the next request queued after them, would block [`Installing`] forever.
-pub(super) struct DrainOnDrop<T: Send + 'static> {
-    answers: Fuse<BoxStream<'static, T>>,
-    gone: CancellationToken,
-}
-
-impl<T: Send + 'static> DrainOnDrop<T> {
-    /// `gone` ends the stream of requests.
-    pub fn new(answers: impl Stream<Item = T> + Send + 'static, gone: CancellationToken) -> Self {
-        Self { answers: answers.boxed().fuse(), gone }
-    }
-}
-
-impl<T: Send + 'static> Stream for DrainOnDrop<T> {
-    type Item = T;
-
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<T>> {
-        self.answers.poll_next_unpin(context)
-    }
-}
-
-impl<T: Send + 'static> Drop for DrainOnDrop<T> {
-    fn drop(&mut self) {
-        self.gone.cancel();
-        // If there is no runtime, the node has stopped.
-        if let (false, Ok(runtime)) = (self.answers.is_terminated(), Handle::try_current()) {
-            let owed = std::mem::replace(&mut self.answers, futures::stream::empty().boxed().fuse());
-            runtime.spawn(owed.for_each(|_| ready(())));
-        }
-    }
-}
-
-/// A lock that is held exclusively while a snapshot is handed to Raft.
-///
-/// When openraft installs a snapshot, it immediately forgets the entries before it, including those that it has yet to apply
-/// after a pending log write, and then panics (openraft #2116). So all earlier append requests must get their responses first,
-/// and no new request is passed on until openraft has begun the installation.
-#[derive(Clone, Default)]
-pub struct Installing(Arc<RwLock<()>>);
-
-impl Installing {
-    /// Installs a snapshot.
-    pub(super) async fn install(
-        &self,
-        replica: &Replica,
-        vote: Vote,
-        snapshot: RaftSnapshot,
-    ) -> Result<SnapshotResponse<TypeConfig>, Status> {
-        let turn = self.0.clone().write_owned().await;
-        let (tell, has_begun) = oneshot::channel();
-        // Raft handles requests in order, so this request completes once the installation has begun.
-        let begun = async {
-            let asked = replica.raft.external_request(move |_| {
-                // This node may be stopping.
-                let _ = tell.send(());
-            });
-            let asked = asked.await;
-            if asked.is_ok() {
-                drop(has_begun.await);
-            }
-            drop(turn);
-        };
-        let (installed, ()) = tokio::join!(biased; replica.raft.install_full_snapshot(vote, snapshot), begun);
-        installed.map_err(super::fatal)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use tokio::sync::mpsc;
-    use tokio_stream::wrappers::UnboundedReceiverStream;
-
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn snapshot_waits_for_requests_of_a_leader_that_has_gone() {
-        let (installing, unanswered) = (Installing::default(), Arc::new(PendingAppends::default()));
-        unanswered.add(&installing, Vote::new(1, 1), None).await;
-        let (answer, answers) = mpsc::unbounded_channel::<()>();
-        let (answered, gone) = (unanswered.clone(), CancellationToken::new());
-        let answers =
-            UnboundedReceiverStream::new(answers).map(move |()| answered.requests.lock().pop_front());
-        let answers = DrainOnDrop::new(answers, gone.clone());
-        let lock = installing.0.clone();
-        let installed = tokio::spawn(async move { drop(lock.write_owned().await) });
-        tokio::task::yield_now().await;
-        // Like openraft, keep reading the next request, which is queued behind the snapshot, until the request stream ends.
-        let reading = tokio::spawn(async move {
-            tokio::select! {
-                () = unanswered.add(&installing, Vote::new(1, 1), None) => panic!("a request overtook the snapshot"),
-                () = gone.cancelled() => {}
-            }
-        });
-        tokio::task::yield_now().await;
-        drop(answers);
-        reading.await.unwrap();
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        assert!(!installed.is_finished(), "Raft still has a request");
-        answer.send(()).unwrap();
-        tokio::time::timeout(Duration::from_secs(1), installed).await.unwrap().unwrap();
-    }
 }
