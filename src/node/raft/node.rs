@@ -21,6 +21,7 @@ use dancu_runtime::machine::{self, Connection};
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::{Tls, TrustDomain, warn_of_plaintext};
 use futures::Stream;
+use futures::future::BoxFuture;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -115,6 +116,19 @@ impl Node {
     /// # Errors
     /// [`StartError`]. Nothing on disk is damaged.
     pub async fn start(config: NodeConfig, metrics: Arc<Metrics>) -> Result<Arc<Self>, StartError> {
+        Self::start_boxed(config, metrics).await
+    }
+
+    /// A future is compiled in the crate that polls it. Without the box, each caller would get its own copy of the whole node.
+    #[inline(never)]
+    fn start_boxed(
+        config: NodeConfig,
+        metrics: Arc<Metrics>,
+    ) -> BoxFuture<'static, Result<Arc<Self>, StartError>> {
+        Box::pin(Self::listen(config, metrics))
+    }
+
+    async fn listen(config: NodeConfig, metrics: Arc<Metrics>) -> Result<Arc<Self>, StartError> {
         let load = |dir| Tls::start_listener(dir, &config.name, TrustDomain::Peers);
         let tls = config.peer_tls.as_deref().map(load).transpose()?;
         // A waiting node does not use the master keys yet. Check them now, or an error would only surface when it joins a
