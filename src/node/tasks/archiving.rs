@@ -74,6 +74,8 @@ pub struct Archiving {
     /// The backup location, once it has been opened.
     place: OnceLock<Place>,
     has_lineage: OnceCell<()>,
+    /// When the archive was opened.
+    opened: OnceLock<Moment>,
     /// The retention period of the audit trail in the backup, in milliseconds. 0 retains everything.
     keep_trail_ms: u64,
     trail_progress: Mutex<Progress>,
@@ -147,6 +149,7 @@ impl Archiving {
             progress: Mutex::new(Progress::new(Moment::now())),
             place: OnceLock::new(),
             has_lineage: OnceCell::new(),
+            opened: OnceLock::new(),
             keep_trail_ms: longer_retention(backup.keep_days, config.audit.retention_days) * DAY_MS,
             trail_progress: Mutex::new(Progress::new(Moment::now())),
         }))
@@ -238,7 +241,11 @@ impl Archiving {
         }
         self.examine_disk();
         self.place.get_or_init(|| place.clone());
-        Archiver::open(&place, self.owner.clone(), first_in_log(replica)).await
+        let archiver = Archiver::open(&place, self.owner.clone(), first_in_log(replica)).await?;
+        self.opened.get_or_init(Moment::now);
+        // Only a round from now on shows that this node has everything that another writer has archived.
+        replica.barrier.pass(Instant::now() + COMPARISON_TIMEOUT).await;
+        Ok(archiver)
     }
 }
 
@@ -344,7 +351,7 @@ async fn step(
         None => keeper.insert(archiving.open(replica).await?),
     };
     // Taken before the state is read, so that the state includes everything that the voters confirmed.
-    let confirmed = confirmed(replica);
+    let confirmed = archiving.opened.get().and_then(|opened| confirmed(replica, *opened));
     let end = replica.state.applied();
     let has_quorum_match = has_quorum_match(replica, end.log_id.map_or(0, |id| id.index)).await;
     let confirmed = confirmed.filter(|_| has_quorum_match);
@@ -394,9 +401,11 @@ fn first_in_log(replica: &Replica) -> u64 {
 }
 
 /// The last point in time at which the voters confirmed that this node was up to date. `None` if no quorum has responded for
-/// several seconds.
-fn confirmed(replica: &Replica) -> Option<Confirmed> {
-    let age = u64::try_from(replica.barrier.age()?.as_millis()).unwrap_or(u64::MAX);
+/// several seconds, or if that was before `since`.
+fn confirmed(replica: &Replica, since: Moment) -> Option<Confirmed> {
+    let longest = since.elapsed();
+    let age = replica.barrier.age().filter(|age| *age <= longest)?;
+    let age = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
     let now_ms = replica.calls.clocks.agreed(&replica.raft)?;
     Some(Confirmed { at_ms: now_ms.saturating_sub(age), now_ms })
 }

@@ -32,6 +32,7 @@ use prost::Message;
 use serde::{Deserialize, Serialize};
 
 use super::catalog::{Base, Catalog, Point, Segment};
+use super::continuity::DIVERGED;
 use super::envelope::sealed_len;
 use super::error::BackupError;
 use super::keys::PublicKey;
@@ -200,16 +201,23 @@ impl Archive {
         &self.place
     }
 
-    /// Lists the base backups and log segments, going only by their names.
+    /// Lists the base backups and log segments, going only by their names. Omits those of another history.
     ///
     /// # Errors
     /// `Store`.
     pub async fn catalog(&self) -> Result<Catalog, BackupError> {
         // Read this before listing the segments, so that the entry it refers to is in a listed segment.
         let newest = self.readable_newest().await?.map(|newest| (newest.index, newest.at_ms));
-        let bases = self.place.list("base").await?;
+        let diverged: BTreeSet<String> = self.place.list(DIVERGED).await?.into_iter().collect();
+        let mut bases = self.place.list("base").await?;
+        bases.retain(|name| !diverged.contains(name));
         // A crash of the machine that holds the backup may leave empty files.
-        let segments = self.place.sizes("log").await?.into_iter().filter(|(_, size)| *size > 0);
+        let segments = self
+            .place
+            .sizes("log")
+            .await?
+            .into_iter()
+            .filter(|(name, size)| *size > 0 && !diverged.contains(name));
         Ok(Catalog::new(&bases, &segments.map(|(name, _)| name).collect::<Vec<_>>(), newest))
     }
 

@@ -1,5 +1,6 @@
 //! The archiver ([`Archiver`]), which a node runs every few seconds to keep its backup archive up to date.
 //!
+//! - When it starts, it checks that the archive has this node's history, and otherwise takes a base backup. See `continuity`.
 //! - It uploads the new Raft log entries as a small log segment.
 //! - It merges every 360 small segments into one. It reads their entries from the node's own log, because the node cannot decrypt
 //!   the archive. The small segments are not deleted until the next merge.
@@ -22,6 +23,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::archive::{Archive, Entries, Frozen, MAX_CLOCK_SKEW_MS, Newest, SegmentOptions, point};
 use super::catalog::{Point, Range, Segment, Tail};
+use super::continuity::{Anchor, Continuity, Resumed};
 use super::error::BackupError;
 use super::keys::PublicKey;
 use super::place::Place;
@@ -97,6 +99,12 @@ pub struct Archiver {
     archive: Archive,
     owner: Owner,
     tail: Tail,
+    /// The archive as it was opened, until it has been compared with this node's log.
+    resumed: Option<Resumed>,
+    /// The end of the archive counts as this node's history once it has a base backup at this entry or a later one.
+    base_from: Option<u64>,
+    /// The entry at which this process last wrote the anchor.
+    anchored: Option<u64>,
     /// The ranges that were restorable at the last survey.
     restorable: Vec<Range>,
     surveyed: Instant,
@@ -131,6 +139,9 @@ impl Archiver {
         let catalog = archive.survey().await?.catalog;
         let (tail, now, failed_drill) = (catalog.tail(), Instant::now(), failed_drill(&archive).await?);
         Ok(Self {
+            resumed: Some(Resumed::read(archive.place(), catalog.clone()).await?),
+            base_from: None,
+            anchored: None,
             archive,
             owner,
             tail,
@@ -169,8 +180,8 @@ impl Archiver {
     }
 
     /// Archives the entries up to the applied state `end`. `first` is the index of the first entry in the log. `confirmed` is
-    /// `None` unless a quorum of voters has confirmed that state. If this call or the last base backup failed, also deletes
-    /// outdated objects, because the backup disk may be full.
+    /// `None` unless a quorum of voters has confirmed that state since the archive was opened. If this call or the last base
+    /// backup failed, also deletes outdated objects, because the backup disk may be full.
     ///
     /// # Errors
     /// `Store`, or `Storage` for the local disk. The next call continues where this one stopped.
@@ -207,11 +218,21 @@ impl Archiver {
         confirmed: Option<Confirmed>,
     ) -> Result<(), BackupError> {
         let Some(last) = end.log_id.map(|id| id.index) else { return Ok(()) };
+        if !self.resume(log, first, point(end), confirmed.is_some()).await? {
+            return Ok(());
+        }
         if self.surveyed.elapsed() >= SURVEY_INTERVAL {
             self.survey(end.time_ms).await?;
         }
         if self.next < first {
             self.skip_to(first, end.time_ms).await?;
+        }
+        if self.is_own_history()
+            && self.anchored != Some(last)
+            && let Some(anchor) = Anchor::at(log, last).await?
+        {
+            anchor.put(self.archive.place(), &self.owner.node).await?;
+            self.anchored = Some(last);
         }
         if self.next <= last {
             let options = SegmentOptions { pace: Pace::urgent(), is_confirmed: confirmed.is_some() };
@@ -235,6 +256,51 @@ impl Archiver {
             self.newest_ms = at_ms;
         }
         Ok(())
+    }
+
+    /// Decides where this node continues the archive. Returns false if it must first catch up with a quorum, or get a log
+    /// entry after its snapshot.
+    async fn resume(
+        &mut self,
+        log: &impl Entries,
+        first: u64,
+        end: Point,
+        is_confirmed: bool,
+    ) -> Result<bool, BackupError> {
+        let Some(resumed) = &self.resumed else { return Ok(true) };
+        // No base backup may be added before this is decided.
+        self.base_from = Some(u64::MAX);
+        let continuity = resumed.compare(log, end).await?;
+        match continuity {
+            Continuity::Same => {}
+            Continuity::Unknown => {
+                tracing::info!(
+                    "this node cannot check that the backup has its history, so it writes a base backup"
+                );
+                // A restore prefers the segment that reaches furthest, so this one replaces the unconfirmed ones.
+                if let Some(unconfirmed) = resumed.first_unconfirmed() {
+                    self.next = self.next.min(unconfirmed.max(first));
+                }
+            }
+            Continuity::Different if !is_confirmed || first > end.index => return Ok(false),
+            Continuity::Different => {
+                resumed.set_aside(&self.archive, Segment { first: end.index, end }).await?;
+                let catalog = self.archive.survey().await?.catalog;
+                (self.tail, self.restorable) = (catalog.tail(), catalog.ranges());
+                self.next = end.index;
+                self.gaps += 1;
+                tracing::error!(
+                    "THE BACKUP HAS A GAP: it ends with entries that this cluster does not have. They are kept, but are not \
+                     restored. A new base backup is being written"
+                );
+            }
+        }
+        (self.resumed, self.base_from) = (None, (continuity != Continuity::Same).then_some(end.index));
+        Ok(true)
+    }
+
+    fn is_own_history(&self) -> bool {
+        self.tail.base().map(|base| base.index) >= self.base_from
     }
 
     /// Lists the archive at the registry's time `now_ms`. Reports a gap if the archive has lost something.
@@ -336,12 +402,14 @@ impl Archiver {
         let may_begin = self.writing.is_none() && Instant::now() >= self.failed.retry_at;
         // If a drill failed on the newest base backup, the next one is due immediately.
         let is_suspect = self.failed_drill >= self.tail.base().map(|base| base.index);
-        may_begin && self.tail.is_base_due(point(end), if is_suspect { 0 } else { self.owner.base_every_ms })
+        let every_ms = if is_suspect || !self.is_own_history() { 0 } else { self.owner.base_every_ms };
+        may_begin && self.lacks(point(end).index) && self.tail.is_base_due(point(end), every_ms)
     }
 
-    /// Whether a snapshot at this log index would be newer than the newest base backup.
+    /// Whether a snapshot at this log index would be newer than the newest base backup, and than any entry of unknown
+    /// origin.
     pub fn lacks(&self, index: u64) -> bool {
-        self.tail.base().is_none_or(|base| index > base.index)
+        self.tail.base().is_none_or(|base| index > base.index) && Some(index) >= self.base_from
     }
 
     /// Starts to upload a base backup in the background. Afterwards, the task deletes the objects that have become outdated.
@@ -394,9 +462,9 @@ impl Archiver {
         }
     }
 
-    /// Whether the newest entries can be restored.
+    /// Whether the newest entries are known to be restorable.
     pub fn is_complete(&self) -> bool {
-        self.tail.is_covered()
+        self.tail.is_covered() && self.is_own_history()
     }
 
     /// Whether the last drill failed.
@@ -418,7 +486,15 @@ impl Archiver {
         if self.is_complete() {
             return String::new();
         }
+        if self.resumed.is_some() && self.base_from.is_some() {
+            return "the backup has entries that this node lacks, so it archives nothing until it has caught up".to_owned();
+        }
         let written = self.writing().and_then(|(done, all)| (done * 100).checked_div(all)).unwrap_or(0);
+        if self.tail.is_covered() {
+            return format!(
+                "this node cannot check what was archived before it started, and writes a base backup: {written} % done"
+            );
+        }
         format!(
             "the newest changes cannot be restored before the whole state is in the backup: {written} % are there"
         )

@@ -12,6 +12,8 @@
 //! refs/<index>-<revision>-<time>         the list of a base backup's files; plaintext
 //! log/<first>-<last>-<revision>-<time>   a log segment: consecutive entries, and the hash of the database after them
 //! truncated/<segment>.<size>             marks a log segment that has become shorter than <size>; empty
+//! anchors/<node>                         the index and hash of the last entry that a node has archived; plaintext
+//! diverged/<name>                        hides a segment or base backup of another history; empty
 //! newest                                 how far the log has been archived, and when; plaintext
 //! lineage                                the predecessors of a confirmed cluster; plaintext
 //! drills/<time>                          the signed result of a test restore (a drill); plaintext
@@ -38,6 +40,7 @@
 //! | `overview` | decides which archive of a registry is current |
 //! | `pruning` | deletes outdated and unreferenced objects |
 //! | `archiver` | the task that a node runs every few seconds |
+//! | `continuity` | checks that a node which resumes an archive has the same history |
 //! | `truncation` | detects log segments that have become shorter |
 //! | `condition` | checks the health of an archive |
 //! | `restore` | rebuilds the database as of a recovery target |
@@ -60,6 +63,7 @@ mod archive;
 mod archiver;
 mod catalog;
 mod condition;
+mod continuity;
 mod drill;
 mod envelope;
 mod error;

@@ -5,6 +5,7 @@ mod encrypted;
 mod gray;
 mod judge;
 mod restoring;
+mod resuming;
 mod slow_line;
 
 use std::fs;

@@ -2,12 +2,12 @@
 
 use super::*;
 
-fn owner(key: &PrivateKey, keep_ms: u64) -> Owner {
+pub(super) fn owner(key: &PrivateKey, keep_ms: u64) -> Owner {
     let (cluster_id, node) = (CLUSTER.to_owned(), "central-1".to_owned());
     Owner { cluster_id, node, key: key.public(), base_every_ms: u64::MAX, keep_ms }
 }
 
-async fn restored(source: &Source) -> Result<(Digest, Vec<u8>), BackupError> {
+pub(super) async fn restored(source: &Source) -> Result<(Digest, Vec<u8>), BackupError> {
     let folder = tempfile::tempdir().unwrap();
     let state = open_state(folder.path());
     restore(source, &state, Target::Newest, |_| ()).await?;
