@@ -31,6 +31,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::raft::age::ConfirmedRounds;
 use crate::raft::context::Context;
+#[cfg(test)]
+use crate::raft::hooks;
 use crate::raft::leader;
 use crate::raft::leadership::Confirmations;
 use crate::raft::read_index::{PIPELINE_AFTER, RETRY_DELAY, ROUND_TIMEOUT};
@@ -156,6 +158,8 @@ async fn attempt(
         leader::changed(&context.raft, RETRY_DELAY).await;
         return waiters;
     };
+    #[cfg(test)]
+    hooks::message(context, || hooks::Message::ReadIndex(id));
     context.metrics.observe_read_round(waiters.len());
     confirmed.lock().record(id, started, unproven);
     if context.applied() >= Some(id.index) {

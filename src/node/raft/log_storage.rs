@@ -10,6 +10,8 @@ use prost::Message;
 
 use crate::raft::convert;
 use crate::raft::history::{CONTRADICTED, contradicts};
+#[cfg(test)]
+use crate::raft::hooks;
 use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
 use dancu_store::storage::log::{LogEntry, LogStore};
 
@@ -62,6 +64,8 @@ impl RaftLogReader<TypeConfig> for LogStorage {
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
+        #[cfg(test)]
+        let end = end.min(start.saturating_add(hooks::batch_limit() as u64));
         self.read(start, end, MAX_REPLICATED_BYTES)
     }
 
@@ -117,11 +121,16 @@ impl RaftLogStorage<TypeConfig> for LogStorage {
             id: convert::log_id(&entry.log_id),
             bytes: Bytes::from(convert::entry(&entry).encode_to_vec()),
         });
-        self.log.append(encoded.collect(), Box::new(move |result| callback.io_completed(result)));
+        let encoded: Vec<_> = encoded.collect();
+        #[cfg(test)]
+        hooks::appended(self.log.last(), &encoded);
+        self.log.append(encoded, Box::new(move |result| callback.io_completed(result)));
         Ok(())
     }
 
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> Result<(), io::Error> {
+        #[cfg(test)]
+        hooks::record(|| hooks::Event::Truncated);
         self.log.truncate_after(last_log_id.as_ref().map(convert::log_id));
         Ok(())
     }

@@ -55,6 +55,7 @@
 //! | `stores` | opening the log, the state and the audit log |
 //! | `log_storage`, `state_machine` | adapters from the stores to openraft's traits |
 //! | `peer` | the protocol between nodes |
+//! | `hooks` | what a simulation observes and delays |
 //! | `convert`, `types` | conversion between openraft's types and the protobuf types |
 //!
 //! **Exactly once.** If the leader disappears or openraft discards an entry, the outcome of a write is unknown: it may or may not
@@ -110,6 +111,8 @@ mod fault;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
 pub(crate) mod history;
+#[cfg(test)]
+pub(crate) mod hooks;
 mod identify;
 pub(crate) mod leader;
 mod leadership;

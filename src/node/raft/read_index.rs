@@ -15,6 +15,8 @@ use openraft::raft::AppendEntriesRequest;
 use tokio::time::timeout;
 
 use crate::raft::context::Context;
+#[cfg(test)]
+use crate::raft::hooks;
 use crate::raft::{convert, leader};
 
 /// Timeout for one ReadIndex round.
@@ -91,8 +93,10 @@ impl Context {
             entries: Vec::new(),
             leader_commit: Some(convert::raft_log_id(committed)),
         };
-        // The response, which arrives once all appended entries are on disk, is not needed. If Raft's queue is full, nothing is
-        // lost, because the leader's next request carries the same index.
+        #[cfg(test)]
+        hooks::message(self, || hooks::Message::Received((&heartbeat).into()));
+        // The response is not needed. If Raft's queue is full, nothing is lost, because the leader's next request carries the same
+        // index.
         let _asked = self.raft.append_entries(heartbeat).now_or_never();
     }
 }

@@ -16,6 +16,8 @@ use tokio::time::sleep;
 
 use crate::raft::agreement::Agreement;
 use crate::raft::convert;
+#[cfg(test)]
+use crate::raft::hooks;
 use crate::raft::types::{LogId, RaftSnapshot, SnapshotMeta, StoredMembership, TypeConfig};
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::state::{Frozen, Outcome, Snapshot, StateStore};
@@ -65,7 +67,13 @@ impl StateMachine {
 
     async fn apply_some(&mut self, some: Vec<EntryResponder<TypeConfig>>) -> io::Result<()> {
         let Some(last) = some.last().map(|(entry, _)| convert::log_id(&entry.log_id)) else { return Ok(()) };
+        #[cfg(test)]
+        hooks::delay(hooks::Stage::Apply).await;
         self.wait_durable(&last).await?;
+        #[cfg(test)]
+        for (entry, _) in &some {
+            hooks::record(|| hooks::Event::Applied(convert::log_id(&entry.log_id)));
+        }
         let entries: Vec<store::Entry> = some.iter().map(|(entry, _)| convert::entry(entry)).collect();
         let small = entries.iter().map(Message::encoded_len).sum::<usize>() <= MAX_INLINE_BYTES;
         let state = self.state.clone();
@@ -108,10 +116,12 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     where
         Strm: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
-        let mut some = Vec::new();
+        let (mut some, limit) = (Vec::new(), MAX_ENTRIES_PER_WRITE);
+        #[cfg(test)]
+        let limit = limit.min(hooks::batch_limit());
         while let Some(entry) = entries.next().await {
             some.push(entry?);
-            if some.len() == MAX_ENTRIES_PER_WRITE {
+            if some.len() == limit {
                 self.apply_some(std::mem::take(&mut some)).await?;
             }
         }
@@ -133,6 +143,10 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn install_snapshot(&mut self, _meta: &SnapshotMeta, snapshot: Snapshot) -> Result<(), io::Error> {
+        #[cfg(test)]
+        if let Some(last) = snapshot.manifest().applied.as_ref().and_then(|applied| applied.log_id) {
+            hooks::record(|| hooks::Event::Applied(last));
+        }
         let state = self.state.clone();
         Ok(machine::blocking(move || state.install(&snapshot)).await??)
     }

@@ -15,6 +15,7 @@ use rand::RngExt as _;
 use rand_chacha::ChaCha8Rng;
 use turmoil::Sim;
 
+use super::swarm::pick;
 use crate::raft::Node;
 use crate::service;
 use dancu_store::storage::data_dir::DataDir;
@@ -69,6 +70,7 @@ impl Cluster {
         let catch_up_mb = if random.random() { 0 } else { 16 };
         // Do not always check every entry, because a checked entry is applied alone and batches would go untested.
         let check_every = random.random_range(1..4);
+        let commands = pick(random, [1, 3, usize::MAX, usize::MAX]);
         let host = |number: usize| {
             let name = format!("node{number}");
             let role = if number <= central { Role::Central } else { Role::Provincial };
@@ -79,6 +81,7 @@ impl Cluster {
             config.raft.keep_entries = keep;
             config.raft.catch_up_mb = catch_up_mb;
             config.raft.check_every_entries = check_every;
+            config.raft.max_commands_per_entry = config.raft.max_commands_per_entry.min(commands);
             config.storage.block_cache_mb = 1;
             config.storage.memtable_mb = 1;
             // The audit log uses a real thread and disk. It is tested in src/store/audit, src/node/service/tests, and with real

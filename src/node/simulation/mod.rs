@@ -6,7 +6,9 @@
 //! | this file | one run per seed, which forms a cluster, injects faults, heals them and checks the result |
 //! | `cluster` | the hosts, each with a node and its data directory; crashes and restarts |
 //! | `distance` | network latency, either within a building or across a country |
-//! | `nemesis` | the schedule of faults, derived from the seed |
+//! | `swarm` | the kinds of faults, the delays and the batch limit that a seed enables |
+//! | `nemesis`, `fault`, `links`, `transitions` | the schedule of faults, derived from the seed |
+//! | `coverage` | the rare states that a long run must reach |
 //! | `gray` | tests that writes resume when a node keeps running with a faulty disk or port, and that the status reports it |
 //! | `elections` | tests how long the cluster has no leader, at different latencies |
 //! | `latency` | tests how many round trips each request takes |
@@ -36,14 +38,19 @@
 //! - Paused nodes, because turmoil cannot stop the clock of a single host. `scripts/chaos` tests them.
 
 mod cluster;
+mod coverage;
 mod distance;
 mod elections;
+mod fault;
 mod gray;
 mod invariants;
 mod latency;
+mod links;
 mod nemesis;
 mod operator;
 mod probes;
+mod swarm;
+mod transitions;
 mod twin;
 
 use dancu_testkit::seeds;
@@ -57,20 +64,24 @@ use std::time::{Duration, UNIX_EPOCH};
 use std::{panic, thread};
 
 use cluster::Cluster;
+use coverage::RareState;
 use dancu_testkit::check::history::Answer;
 use dancu_testkit::check::judge as judge_record;
 use dancu_testkit::workload::{Workload, WorkloadResult};
 use distance::Distances;
+use fault::{FAULTS, Fault};
 use gray::Gray;
 use invariants::Invariants;
 use nemesis::Nemesis;
 use rand::{RngExt as _, SeedableRng as _};
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
+use swarm::Swarm;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
+use crate::raft::hooks;
 use dancu_store::testing::simulated;
 
 /// Duration of a tick.
@@ -83,6 +94,8 @@ const FAULT_DURATION: Duration = Duration::from_secs(12);
 const TIMEOUT: Duration = Duration::from_secs(40);
 /// Number of seeds in a normal run, starting from 1.
 const SEEDS: u64 = 60;
+/// A run with this many seeds must reach every rare state.
+const LONG_RUN: u64 = 1000;
 
 /// The prefix of a seed's summary in the output.
 const SUMMARY: &str = "summary: ";
@@ -92,7 +105,9 @@ const SUMMARY: &str = "summary: ";
 struct Summary {
     /// 1 if the hosts were far apart.
     far: u64,
-    faults: BTreeMap<String, u64>,
+    faults: BTreeMap<Fault, u64>,
+    /// The number of runs that reached each rare state.
+    rare_states: BTreeMap<RareState, u64>,
     leaders: u64,
     restarts: u64,
     /// Installed snapshots.
@@ -117,7 +132,10 @@ impl Summary {
 
     fn add(&mut self, other: &Self) {
         for (fault, times) in &other.faults {
-            *self.faults.entry(fault.clone()).or_default() += times;
+            *self.faults.entry(*fault).or_default() += times;
+        }
+        for (state, runs) in &other.rare_states {
+            *self.rare_states.entry(*state).or_default() += runs;
         }
         self.far += other.far;
         self.leaders += other.leaders;
@@ -143,11 +161,9 @@ enum Phase {
     Ending,
 }
 
-/// Runs one seed. Returns the summary and the history of the clients.
-fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
-    simulated::seed(seed);
-    let mut random = ChaCha8Rng::seed_from_u64(seed);
-    let mut sim = turmoil::Builder::new()
+/// Creates the simulated network, without hosts.
+fn network(seed: u64, random: &mut ChaCha8Rng) -> turmoil::Sim<'static> {
+    turmoil::Builder::new()
         .rng_seed(seed)
         .epoch(UNIX_EPOCH + EPOCH)
         .tick_duration(TICK)
@@ -156,7 +172,14 @@ fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
         .max_message_latency(Duration::from_millis(random.random_range(2..30)))
         .tcp_capacity(4096)
         .enable_random_order()
-        .build();
+        .build()
+}
+
+/// Runs one seed. Returns the summary and the history of the clients.
+fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
+    simulated::seed(seed);
+    let mut random = ChaCha8Rng::seed_from_u64(seed);
+    let mut sim = network(seed, &mut random);
     let cluster = Cluster::start(&mut sim, &mut random);
     let distances = Distances::draw(&cluster, &mut random);
     if distances.are_far() {
@@ -172,12 +195,16 @@ fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
     );
 
     let twin = twin::Twin::add(&mut sim);
-    let mut nemesis = Nemesis::new(cluster.clone(), (distances, twin), orders, random);
+    let swarm = Swarm::draw(&mut random);
+    tracing::info!(?swarm);
+    hooks::set_batch_limit(swarm.batch_limit);
+    let mut nemesis = Nemesis::new(cluster.clone(), (distances, twin), orders, swarm, random);
     let mut invariants = Invariants::default();
     let mut entered = (phase.get(), sim.elapsed());
     loop {
-        let ended = sim.step().map_err(|error| format!("a host ended: {error}"))?;
+        let stepped = sim.step();
         invariants.check(&cluster)?;
+        let ended = stepped.map_err(|error| format!("a host ended: {error}"))?;
         if ended && cluster.has_converged() {
             break;
         }
@@ -264,6 +291,7 @@ fn check_history(
     Ok(Summary {
         far: nemesis.is_far().into(),
         faults: nemesis.made().clone(),
+        rare_states: invariants.reached.iter().map(|state| (*state, 1)).collect(),
         leaders: invariants.leaders() as u64,
         restarts: cluster.restarts(),
         installs: cluster.total(|metrics| &metrics.snapshots_installed_total),
@@ -334,9 +362,11 @@ fn simulated_clusters_keep_their_promises() {
     let total = total.into_inner();
     println!("{many} seeds from {first}: {}", serde_json::to_string(&total).unwrap());
     // A simulation in which nothing happens would prove nothing.
+    let unreached: Vec<_> =
+        RareState::ALL.iter().filter(|state| !total.rare_states.contains_key(state)).collect();
+    assert!(many < LONG_RUN || unreached.is_empty(), "never reached: {unreached:?}");
     if many >= 50 {
-        let missing: Vec<_> =
-            nemesis::FAULTS.iter().filter(|fault| !total.faults.contains_key(fault.name())).collect();
+        let missing: Vec<_> = FAULTS.iter().filter(|fault| !total.faults.contains_key(fault)).collect();
         assert!(missing.is_empty(), "never made: {missing:?}");
         assert!(
             total.far > many / 4 && total.far < many * 3 / 4,

@@ -10,105 +10,28 @@ use turmoil::Sim;
 
 use super::cluster::Cluster;
 use super::distance::Distances;
+use super::fault::Fault;
+use super::links::Links;
 use super::operator::Orders;
+use super::swarm::{Swarm, pick};
+use super::transitions::{Transition, Transitions};
 use super::twin::Twin;
+use crate::raft::hooks::hold_requests;
 use dancu_store::storage::state::Wrong;
-use dancu_store::testing::simulated::{GrayFault, set_gray_fault};
+use dancu_store::testing::simulated::{Effect, GrayFault, LinkFault, PATHS, set_delays, set_gray_fault};
 
 /// Maximum number of concurrent faults.
 const MAX_CONCURRENT: usize = 3;
 
-/// The kinds of faults.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fault {
-    /// A node crashes.
-    Crash,
-    /// The leader crashes.
-    CrashLeader,
-    /// All nodes crash at once.
-    CrashAll,
-    /// The leader is disconnected from all nodes, but clients still reach it.
-    IsolateLeader,
-    /// The nodes are partitioned in two.
-    Split,
-    /// Messages from one node to another are lost; in the other direction they arrive.
-    OneWay,
-    /// Two nodes are disconnected from each other, but not from the others.
-    Pair,
-    /// All messages of a node are held back, and delivered later.
-    Hold,
-    /// All messages of a node are slow.
-    Slow,
-    /// A node loses its data directory, is removed, and returns as a new node.
-    Replace,
-    /// A node's disk is rolled back to an image. The node must stop serving, and is then replaced.
-    PutBack,
-    /// A clone of a node is started while the node is running. The clone must stop serving.
-    Twin,
-    /// A node's state is falsified, sometimes while another voter is down. The node must not acknowledge anything that the others
-    /// do not have. It must stop serving, and is then replaced.
-    Falsify,
-    /// Every fsync of a node's log hangs.
-    HungDisk,
-    /// Every fsync of a node's log is slow.
-    SlowDisk,
-    /// Incoming connections to a node's peer port deliver no data. Its outgoing connections work.
-    Inbound,
-    /// A bit in a table file flips. The node must stop serving without sending the file to another node, and is then replaced.
-    DamageTable,
-}
-
-/// All kinds of faults.
-pub const FAULTS: [Fault; 17] = [
-    Fault::Crash,
-    Fault::CrashLeader,
-    Fault::CrashAll,
-    Fault::IsolateLeader,
-    Fault::Split,
-    Fault::OneWay,
-    Fault::Pair,
-    Fault::Hold,
-    Fault::Slow,
-    Fault::Replace,
-    Fault::PutBack,
-    Fault::Twin,
-    Fault::Falsify,
-    Fault::HungDisk,
-    Fault::SlowDisk,
-    Fault::Inbound,
-    Fault::DamageTable,
-];
-
-impl Fault {
-    /// Its name in the summary.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Crash => "crash",
-            Self::CrashLeader => "crash-leader",
-            Self::CrashAll => "crash-all",
-            Self::IsolateLeader => "isolate-leader",
-            Self::Split => "split",
-            Self::OneWay => "one-way",
-            Self::Pair => "pair",
-            Self::Hold => "hold",
-            Self::Slow => "slow",
-            Self::Replace => "replace",
-            Self::PutBack => "put-back",
-            Self::Twin => "twin",
-            Self::Falsify => "falsify",
-            Self::HungDisk => "hung-disk",
-            Self::SlowDisk => "slow-disk",
-            Self::Inbound => "inbound",
-            Self::DamageTable => "damage-table",
-        }
-    }
-}
-
 /// How a fault is healed.
 enum Undo {
+    /// The fault ends in another way.
+    Nothing,
     Restart(Vec<usize>),
     Links(Vec<(usize, usize)>),
     Latency(usize),
+    /// The host, and the term in which it led.
+    ReleaseRequests(usize, u64),
     EndGrayFault(usize, GrayFault),
     /// The operator replaces the node.
     Replaced(usize),
@@ -140,10 +63,13 @@ pub struct Nemesis {
     distances: Distances,
     orders: Orders,
     random: ChaCha8Rng,
+    swarm: Swarm,
+    transitions: Transitions,
+    links: Links,
     active: Vec<Active>,
     image: Option<Image>,
     next: Duration,
-    made: BTreeMap<String, u64>,
+    made: BTreeMap<Fault, u64>,
 }
 
 impl Nemesis {
@@ -152,10 +78,25 @@ impl Nemesis {
         cluster: Cluster,
         (distances, twin): (Distances, Twin),
         orders: Orders,
+        swarm: Swarm,
         random: ChaCha8Rng,
     ) -> Self {
         let (active, next, made) = (Vec::new(), Duration::ZERO, BTreeMap::new());
-        Self { cluster, twin, distances, orders, random, active, image: None, next, made }
+        let (transitions, links) = Default::default();
+        Self {
+            cluster,
+            twin,
+            distances,
+            orders,
+            random,
+            swarm,
+            transitions,
+            links,
+            active,
+            image: None,
+            next,
+            made,
+        }
     }
 
     /// Whether the hosts are far apart.
@@ -166,25 +107,49 @@ impl Nemesis {
     /// Ends expired faults, and injects the next one if it is due.
     pub fn step(&mut self, sim: &mut Sim<'_>, now: Duration) {
         self.heal(sim, now, |one| one.until <= now);
+        self.links.heal(now);
         if self.put_back(sim, now) {
-            return;
+            return set_delays(BTreeMap::new());
         }
+        set_delays(self.swarm.delays.clone());
+        self.react(sim, now);
         if now < self.next || self.active.len() >= MAX_CONCURRENT {
             return;
         }
-        self.next = now + Duration::from_millis(self.random.random_range(50..2500));
-        let fault = FAULTS[self.random.random_range(0..FAULTS.len())];
+        self.next = now + self.swarm.interval(&mut self.random);
+        let fault = self.swarm.fault(&mut self.random);
         if let Some(undo) = self.make(sim, fault, now) {
-            *self.made.entry(fault.name().to_owned()).or_default() += 1;
-            // Sometimes shorter and sometimes longer than an election.
-            let lasts = Duration::from_millis(self.random.random_range(20..5000));
-            self.active.push(Active { undo, until: now + lasts });
+            *self.made.entry(fault).or_default() += 1;
+            tracing::info!(?fault, "injected");
+            if !matches!(undo, Undo::Nothing) {
+                self.active.push(Active { undo, until: now + self.swarm.duration(&mut self.random) });
+            }
+        }
+    }
+
+    /// Sometimes starts or ends a fault in the middle of a node's transition.
+    fn react(&mut self, sim: &mut Sim<'_>, now: Duration) {
+        for transition in self.transitions.detect(&self.cluster, now) {
+            match transition {
+                Transition::Elected if self.random.random_bool(self.swarm.reactivity) => self.next = now,
+                Transition::CatchingUp(host) if self.swarm.reactivity > 0.0 => {
+                    self.links.heal_calls_of(sim.lookup(self.name(host)));
+                    self.heal(
+                        sim,
+                        now,
+                        |one| matches!(one.undo, Undo::ReleaseRequests(held, _) if held == host),
+                    );
+                }
+                _ => {}
+            }
         }
     }
 
     /// Ends all faults that can be ended.
     pub fn heal_all(&mut self, sim: &mut Sim<'_>, now: Duration) {
         self.heal(sim, now, |_| true);
+        self.links.heal(Duration::MAX);
+        set_delays(BTreeMap::new());
         self.put_back(sim, now);
     }
 
@@ -204,7 +169,7 @@ impl Nemesis {
     }
 
     /// The number of injected faults of each kind.
-    pub fn made(&self) -> &BTreeMap<String, u64> {
+    pub fn made(&self) -> &BTreeMap<Fault, u64> {
         &self.made
     }
 
@@ -264,6 +229,14 @@ impl Nemesis {
                 self.latency(sim, host, Duration::from_millis(least));
                 Some(Undo::Latency(host))
             }
+            Fault::Connection => {
+                let path = self.random.random_range(0..PATHS);
+                self.impair_link(sim, Some(path), now)
+            }
+            Fault::Links => all.iter().fold(None, |made, _| self.impair_link(sim, None, now).or(made)),
+            Fault::SeverLeader => self.sever(sim, false, now),
+            Fault::SeverTwo => self.sever(sim, true, now),
+            Fault::HoldRequests => self.hold_requests(now),
             Fault::Replace => self.replace(sim),
             Fault::PutBack => self.keep(sim, now),
             Fault::Twin => self.copy(sim),
@@ -274,13 +247,62 @@ impl Nemesis {
                 self.inject_gray_fault(GrayFault::SlowDisk(delay))
             }
             Fault::Inbound => self.inject_gray_fault(GrayFault::Inbound),
-            Fault::DamageTable => {
-                let (host, id) = self.victim()?;
-                self.cluster.damage_table(sim, host, self.random.random()).then_some(())?;
-                self.image = Some(Image::Damaged(host, id));
-                Some(Undo::Restart(Vec::new()))
-            }
+            Fault::DamageTable => self.damage_table(sim),
         }
+    }
+
+    fn damage_table(&mut self, sim: &mut Sim<'_>) -> Option<Undo> {
+        let (host, id) = self.victim()?;
+        self.cluster.damage_table(sim, host, self.random.random()).then_some(())?;
+        self.image = Some(Image::Damaged(host, id));
+        Some(Undo::Nothing)
+    }
+
+    /// The fault lasts three times as long as others, so that it can span several elections.
+    fn hold_requests(&mut self, now: Duration) -> Option<Undo> {
+        let leader = self.cluster.leader()?;
+        let term = self.cluster.hosts()[leader].node()?.about().term;
+        if !hold_requests(term, true) {
+            return None;
+        }
+        let until = now + 3 * self.swarm.duration(&mut self.random);
+        self.active.push(Active { undo: Undo::ReleaseRequests(leader, term), until });
+        Some(Undo::Nothing)
+    }
+
+    fn link_fault(&self, sim: &Sim<'_>, (caller, callee): (usize, usize), effect: Effect) -> LinkFault {
+        LinkFault {
+            caller: sim.lookup(self.name(caller)),
+            callee: sim.lookup(self.name(callee)),
+            path: None,
+            effect,
+        }
+    }
+
+    /// Gives a random link, or one of its paths, a random fault.
+    fn impair_link(&mut self, sim: &Sim<'_>, path: Option<u16>, now: Duration) -> Option<Undo> {
+        let link = Some((self.leader_or_any()?, self.any())).filter(|(caller, callee)| caller != callee)?;
+        let trickle = Effect::Trickle(Duration::from_millis(self.random.random_range(5..200)));
+        let effect = pick(
+            &mut self.random,
+            [Effect::Reset, Effect::StallSetup, Effect::ClogRequests, Effect::ClogResponses, trickle],
+        );
+        let fault = LinkFault { path, ..self.link_fault(sim, link, effect) };
+        self.links.add(fault, now + self.swarm.duration(&mut self.random));
+        Some(Undo::Nothing)
+    }
+
+    /// Severs every link of the leader, and optionally of another host.
+    fn sever(&mut self, sim: &Sim<'_>, with_another: bool, now: Duration) -> Option<Undo> {
+        let hosts = [Some(self.cluster.leader()?), with_another.then(|| self.any())];
+        let (all, healing) = (0..self.cluster.hosts().len(), now + self.swarm.duration(&mut self.random) / 2);
+        let links = all.clone().flat_map(|caller| all.clone().map(move |callee| (caller, callee)));
+        for link in links.filter(|(a, b)| a != b && (hosts.contains(&Some(*a)) || hosts.contains(&Some(*b))))
+        {
+            let fault = self.link_fault(sim, link, Effect::StallSetup);
+            self.links.sever(fault, now, healing + self.swarm.duration(&mut self.random));
+        }
+        Some(Undo::Nothing)
     }
 
     /// Picks the leader half of the time, because a fault does the most harm there, and otherwise a random host.
@@ -296,7 +318,10 @@ impl Nemesis {
 
     /// Picks a host whose node may be lost, and returns it with the node's id; `None` unless the whole cluster is healthy.
     fn victim(&mut self) -> Option<(usize, u64)> {
-        let is_calm = self.active.is_empty() && self.orders.is_empty() && self.image.is_none();
+        let is_calm = self.active.is_empty()
+            && self.links.are_healthy()
+            && self.orders.is_empty()
+            && self.image.is_none();
         if !is_calm || self.twin.is_there() || !self.cluster.is_healthy() || self.cluster.changes_voters() {
             return None;
         }
@@ -372,7 +397,7 @@ impl Nemesis {
         let wrong = if self.random.random() { Wrong::Hash } else { Wrong::Uid };
         self.cluster.falsify(sim, host, wrong);
         self.image = Some(Image::PutBack(host, id));
-        if down == host { Some(Undo::Restart(Vec::new())) } else { self.crash(sim, vec![down]) }
+        if down == host { Some(Undo::Nothing) } else { self.crash(sim, vec![down]) }
     }
 
     /// Advances the fault that tampers with a disk, and returns true if other faults must wait for it. An image is restored only
@@ -380,7 +405,7 @@ impl Nemesis {
     fn put_back(&mut self, sim: &mut Sim<'_>, now: Duration) -> bool {
         match self.image {
             Some(Image::Kept(host, from)) if from <= now => {
-                let is_calm = self.active.is_empty() && self.orders.is_empty();
+                let is_calm = self.active.is_empty() && self.links.are_healthy() && self.orders.is_empty();
                 if is_calm && self.cluster.is_healthy() && !self.cluster.changes_voters() {
                     let node = self.cluster.hosts()[host].node().expect("the cluster is whole");
                     let id = node.replica().expect("a member").identity.node_id;
@@ -434,6 +459,7 @@ impl Nemesis {
                     sim.release(self.name(a), self.name(b));
                 }
             }
+            Undo::ReleaseRequests(_, term) => _ = hold_requests(term, false),
             Undo::Latency(host) => self.distances.restore(sim, &self.cluster, host),
             Undo::EndGrayFault(host, gray_fault) => set_gray_fault(self.name(host), gray_fault, false),
             Undo::Twin => {
@@ -445,7 +471,7 @@ impl Nemesis {
                 let until = now + Duration::from_millis(100);
                 self.active.push(Active { undo: Undo::Replaced(host), until });
             }
-            Undo::Replaced(_) => {}
+            Undo::Nothing | Undo::Replaced(_) => {}
         }
     }
 }

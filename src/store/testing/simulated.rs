@@ -1,23 +1,21 @@
 //! Simulated replacements for the network, for the duration of the Raft log's disk syncs, and for random numbers. The
 //! simulation tests in `src/node/simulation` use them, and otherwise run the code of a real node. They exist only in unit tests.
 
+mod network;
+
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::future::poll_fn;
-use std::io;
 use std::path::Path;
-use std::pin::Pin;
-use std::task::{Context, Poll, Waker, ready};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use dancu_runtime::machine::Simulation;
-use hyper_util::rt::TokioIo;
 use rand::{Rng, RngExt as _, SeedableRng, TryRng};
 use rand_chacha::ChaCha8Rng;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tonic::transport::server::Connected;
-use tonic::transport::{Channel, Endpoint, Uri};
+
+pub use self::network::{Effect, LinkFault, PATHS, Stream, connect_lazy, incoming, set_link_faults};
 
 const SIMULATION: Simulation =
     Simulation { active, blocks, since_epoch: turmoil::since_epoch, elapsed, connect_lazy };
@@ -29,6 +27,8 @@ thread_local! {
     static INLINE: Cell<bool> = const { Cell::new(false) };
     /// The active gray failures, by host name.
     static GRAY_FAULTS: RefCell<BTreeSet<(String, GrayFault)>> = RefCell::default();
+    /// See [`set_delays`].
+    static DELAYS: RefCell<BTreeMap<Stage, (f64, Duration)>> = RefCell::default();
     /// The tasks that are waiting for a gray failure to end.
     static BLOCKED: RefCell<Vec<Waker>> = RefCell::default();
 }
@@ -137,69 +137,32 @@ fn sync_time() -> Duration {
     })
 }
 
-/// A connection over the simulated network, and the host whose [`GrayFault::Inbound`] affects it.
-pub struct Stream(turmoil::net::TcpStream, Option<String>);
-
-impl Stream {
-    async fn connect(address: &str) -> io::Result<Self> {
-        turmoil::net::TcpStream::connect(address).await.map(|stream| Self(stream, None))
-    }
+/// The places at which a simulation can hold up a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Stage {
+    /// Setting up a connection, as for a TLS handshake.
+    Connect,
+    /// Between Raft creating an append request and its conversion.
+    Send,
+    /// Between the arrival of an append request and its checks.
+    Receive,
+    /// Between Raft's response and its checks.
+    Acknowledge,
+    /// Before a batch of entries is applied.
+    Apply,
 }
 
-/// The incoming connections at a port of this host. `peers_of` names the host if this is its peer port.
-pub fn incoming(port: u16, peers_of: Option<String>) -> impl futures::Stream<Item = io::Result<Stream>> {
-    futures::TryFutureExt::try_flatten_stream(async move {
-        let listener = turmoil::net::TcpListener::bind(("0.0.0.0", port)).await?;
-        Ok(futures::stream::try_unfold((listener, peers_of), |(listener, peers_of)| async move {
-            let (stream, _) = listener.accept().await?;
-            Ok(Some((Stream(stream, peers_of.clone()), (listener, peers_of))))
-        }))
-    })
+/// Sets how likely each stage is to be delayed, and for how long at most.
+pub fn set_delays(delays: BTreeMap<Stage, (f64, Duration)>) {
+    DELAYS.set(delays);
 }
 
-/// Like [`Endpoint::connect_lazy`].
-pub fn connect_lazy(endpoint: &Endpoint) -> Channel {
-    let connect = |uri: Uri| async move {
-        let address = uri.authority().map(ToString::to_string).unwrap_or_default();
-        Stream::connect(&address).await.map(TokioIo::new)
-    };
-    endpoint.connect_with_connector_lazy(tower::service_fn(connect))
-}
-
-impl Connected for Stream {
-    type ConnectInfo = ();
-
-    fn connect_info(&self) {}
-}
-
-impl AsyncRead for Stream {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        if let Some(host) = &self.1 {
-            ready!(poll_without(host, GrayFault::Inbound, context));
-        }
-        Pin::new(&mut self.0).poll_read(context, buffer)
-    }
-}
-
-impl AsyncWrite for Stream {
-    fn poll_write(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(context, bytes)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(context)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(context)
+/// Sometimes waits, as set by [`set_delays`].
+pub async fn delay(stage: Stage) {
+    if let Some((chance, longest)) = DELAYS.with_borrow(|delays| delays.get(&stage).copied())
+        && Random.random_bool(chance)
+    {
+        tokio::time::sleep(longest.mul_f64(Random.random())).await;
     }
 }
 

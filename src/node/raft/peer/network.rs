@@ -37,6 +37,8 @@ use tonic::{Code, Status};
 
 use crate::raft::context::Parts;
 use crate::raft::convert::{self, Malformed};
+#[cfg(test)]
+use crate::raft::hooks;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, To};
 use crate::raft::peer::persistent_stream::PersistentStream;
@@ -140,6 +142,8 @@ impl Network {
             return Ok(premature_acks(client, requests, self.parts.advertised.clone()));
         }
         let requests = commit_piggyback::coalesce(requests);
+        #[cfg(test)]
+        let requests = requests.then(hooks::sending);
         let sent = Arc::new(AtomicU64::new(0));
         let (counted, parts) = (sent.clone(), self.parts.clone());
         let requests = requests.map(move |request| {
@@ -166,6 +170,8 @@ impl Network {
 
     /// Sends a heartbeat on the persistent stream and waits for its response.
     async fn heartbeat(&mut self, request: AppendEntriesRequest<TypeConfig>) -> AppendResult {
+        #[cfg(test)]
+        let request = hooks::sending(request).await;
         let keep_from = self.parts.catching_up.kept_from();
         let request = peer::AppendRequest { keep_from, ..marked_request(&request, &self.parts) };
         let exchanged = match self.kept.take() {
@@ -241,6 +247,8 @@ fn append_request(
 
 /// Converts a request, and adds the hash of this node's state.
 fn marked_request(request: &AppendEntriesRequest<TypeConfig>, parts: &Parts) -> peer::AppendRequest {
+    #[cfg(test)]
+    hooks::message(parts, || hooks::Message::Sent(request.into()));
     let mut converted = append_request(request, &parts.advertised);
     converted.state = mark::outgoing(&parts.agreement, converted.commit);
     converted

@@ -42,6 +42,8 @@ use self::acknowledging::PendingAppends;
 use self::backlog::Backlog;
 use crate::raft::convert::{self, Malformed};
 use crate::raft::error::Error;
+#[cfg(test)]
+use crate::raft::hooks;
 use crate::raft::identify::Admitted;
 use crate::raft::leader;
 use crate::raft::node::Node;
@@ -194,6 +196,8 @@ impl Peer for PeerService {
         let requests = request.into_inner().and_then(move |request| {
             let (receiver, backlog) = (receiver.clone(), backlog.clone());
             async move {
+                #[cfg(test)]
+                hooks::delay(hooks::Stage::Receive).await;
                 receiver.stalls.called_by(from);
                 if let Some(index) = request.keep_from {
                     receiver.catching_up.record_kept_by_leader(index);
@@ -212,6 +216,8 @@ impl Peer for PeerService {
             let (request, state) = read.read(request).filter(|(request, _)| receiver.accepts(request))?;
             acknowledging::prefetch(&receiver, &request);
             adding.add(request.vote, state);
+            #[cfg(test)]
+            hooks::message(&receiver, || hooks::Message::Received((&request).into()));
             Some(request)
         };
         let requests = requests.scan((), move |(), request| ready(accept(request)));
@@ -243,6 +249,12 @@ impl Peer for PeerService {
         let (replica, _) = self.admit_central(&request)?.verified().await?;
         let response =
             replica.raft.vote(raft_vote_request(&replica, request.get_ref())?).await.map_err(fatal)?;
+        #[cfg(test)]
+        if response.vote_granted {
+            hooks::message(&replica, || {
+                hooks::Message::Granted(convert::vote(&response.vote), request.get_ref().last_log_id)
+            });
+        }
         Ok(vote_response(&response))
     }
 

@@ -25,6 +25,8 @@ use parking_lot::Mutex;
 use tonic::Status;
 
 use crate::raft::agreement::StateCheck;
+#[cfg(test)]
+use crate::raft::hooks;
 use crate::raft::replica::Replica;
 use crate::raft::state_machine::MAX_INLINE_BYTES;
 use crate::raft::types::{LogId, Payload, Proposal, TypeConfig, Vote};
@@ -60,6 +62,11 @@ impl PendingAppends {
     /// `FAILED_PRECONDITION` when the leader's state differs from this node's.
     pub async fn acknowledge(&self, replica: &Replica, from: u64, last: Option<LogId>) -> Result<(), Status> {
         let request = self.requests.lock().pop_front();
+        #[cfg(test)]
+        {
+            hooks::delay(hooks::Stage::Acknowledge).await;
+            hooks::acknowledged(replica, request.as_ref().map(|request| request.vote), last);
+        }
         let Some((vote, state)) = request.and_then(|request| Some((request.vote, request.state?))) else {
             return Ok(());
         };
