@@ -24,6 +24,8 @@ pub enum Fault {
     OneWay,
     Ring,
     Links,
+    Connections,
+    Sever,
     Flap,
     Slow,
     Hole,
@@ -50,13 +52,13 @@ pub enum Needs {
 }
 
 use Fault::{
-    Bounce, CutInstall, Damage, DamageTable, DiskFull, Falsify, Flap, FsyncError, HandOver, Hole, HungDisk,
-    Inbound, Isolate, KillAll, KillLeader, KillOne, Links, Loss, OneWay, PauseLeader, PauseOne, PowerAll,
-    PowerLog, PowerOne, Replace, Ring, Slow, SlowDisk, Snapshot, Split,
+    Bounce, Connections, CutInstall, Damage, DamageTable, DiskFull, Falsify, Flap, FsyncError, HandOver,
+    Hole, HungDisk, Inbound, Isolate, KillAll, KillLeader, KillOne, Links, Loss, OneWay, PauseLeader,
+    PauseOne, PowerAll, PowerLog, PowerOne, Replace, Ring, Sever, Slow, SlowDisk, Snapshot, Split,
 };
 
 /// Every fault, with its name, requirements and description.
-pub const FAULTS: [(Fault, &str, Needs, &str); 30] = [
+pub const FAULTS: [(Fault, &str, Needs, &str); 32] = [
     (KillLeader, "kill-leader", Needs::Nothing, "the leader is killed (kill -9)"),
     (KillOne, "kill-one", Needs::Nothing, "a node is killed"),
     (KillAll, "kill-all", Needs::Nothing, "all nodes are killed at once"),
@@ -99,6 +101,18 @@ pub const FAULTS: [(Fault, &str, Needs, &str); 30] = [
         "links",
         Needs::Net,
         "some links fail one by one, each in one direction, and come back in another order",
+    ),
+    (
+        Connections,
+        "connections",
+        Needs::Net,
+        "single connections are reset, clogged or left pending, and heal one by one",
+    ),
+    (
+        Sever,
+        "sever",
+        Needs::Net,
+        "the connections of the leader and a province break, new ones stay pending, and links heal one by one",
     ),
     (Flap, "flap", Needs::Net, "a node is cut off and back several times a second"),
     (Slow, "slow", Needs::Net, "a node sends at 1 Mbit/s, up to 400 ms late"),

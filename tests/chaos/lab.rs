@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::{Advertise, Host};
+use dancu::config::Role;
 use dancu::proto::cluster::NodeState;
 use dancu::testing::{Wrong, falsify};
 use dancu_harness::distance::{Distance, apart};
@@ -15,13 +16,14 @@ use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 use rand_chacha::ChaCha8Rng;
 
+use super::connections::{self, Rules};
 use super::disks::{Disks, Frozen};
 use super::fault::Fault;
 use super::install::{self, Step};
 use super::net::{self, Net, Rule};
 use super::strace::Injector;
 use super::watch::Watch;
-use super::{liveness, power_log};
+use super::{backup, liveness, power_log};
 
 /// The number of voters; the provincial nodes are learners.
 pub const CENTRAL: usize = 3;
@@ -51,7 +53,8 @@ pub struct Lab {
     net: Option<Net>,
     /// One disk for each node, and one for the standalone log test.
     disks: Option<Disks>,
-    folder: tempfile::TempDir,
+    /// Holds the disks and the backup.
+    pub folder: tempfile::TempDir,
     /// Nodes whose process is controlled by a fault. No other fault may touch them.
     held: BTreeSet<usize>,
 }
@@ -64,7 +67,7 @@ pub struct ActiveFault {
     pub nodes: Vec<usize>,
     /// Its start.
     pub since: Instant,
-    links: Vec<Link>,
+    rules: Rules,
     injector: Option<Injector>,
     frozen: Option<Frozen>,
     /// Details for the report.
@@ -111,7 +114,7 @@ impl Lab {
             None => reached,
         };
         let place = Place { hosts, advertise: far.then_some(advertise), ..Place::default() };
-        let cluster = Cluster::start_at(place, CENTRAL, PROVINCIAL, |settings| {
+        let mut cluster = Cluster::start_at(place, CENTRAL, 0, |settings| {
             // Use the default timeouts but frequent snapshots, so that a node that was down needs a snapshot to catch up.
             let usual = dancu::config::RaftConfig::default();
             settings.raft.election_timeout_min_ms = usual.election_timeout_min_ms;
@@ -124,6 +127,10 @@ impl Lab {
             settings.history.retention_ms = 120_000;
         })
         .await;
+        cluster.fleet.settings.backup = backup::prepare(folder.path())?;
+        for number in 1..=PROVINCIAL {
+            cluster.add(&format!("province-{number}"), Role::Provincial).await;
+        }
         Ok(Self { cluster, lines, net, disks, folder, held: BTreeSet::new() })
     }
 
@@ -136,10 +143,9 @@ impl Lab {
         random: &mut ChaCha8Rng,
     ) -> Result<Option<ActiveFault>, RunError> {
         let Some(nodes) = self.choose(fault, watch.look().leader(), others, random) else { return Ok(None) };
-        let (since, links_of) = (Instant::now(), links);
-        let (links, injector, frozen) = (Vec::new(), None, None);
+        let (since, rules, injector, frozen) = (Instant::now(), Vec::new(), None, None);
         let mut active =
-            ActiveFault { fault, nodes, since, links, injector, frozen, detail: String::new(), made: true };
+            ActiveFault { fault, nodes, since, rules, injector, frozen, detail: String::new(), made: true };
         match fault {
             Fault::HandOver | Fault::Snapshot => self.ask(&active).await,
             Fault::Replace => drop(self.replace(active.nodes[0], false).await?),
@@ -164,8 +170,15 @@ impl Lab {
                 tokio::task::block_in_place(|| power_log::cut(self.disks(), NODES, encryption, random))?;
             }
             Fault::Isolate | Fault::Split | Fault::OneWay | Fault::Ring | Fault::Links | Fault::Flap => {
-                active.links = links_of(fault, &active.nodes, random);
-                self.cut_all(&active.links, random, fault).await?;
+                let links = links(fault, &active.nodes, random);
+                self.cut_all(&links, random, fault).await?;
+                active.rules = links.into_iter().map(|(from, to)| (to, Rule::From(from))).collect();
+            }
+            Fault::Connections => {
+                active.rules = connections::impair(self.net(), &self.peer_ports()?, random)?
+            }
+            Fault::Sever => {
+                active.rules = connections::sever(self.net(), &self.peer_ports()?, &active.nodes).await?
             }
             _ => self.hit(&mut active)?,
         }
@@ -175,10 +188,10 @@ impl Lab {
     /// Heals a fault, and waits until the nodes that it stopped serve again. Returns false if the fault had no effect.
     pub async fn heal(&mut self, mut active: ActiveFault, random: &mut ChaCha8Rng) -> Result<bool, RunError> {
         let (fault, mut made) = (active.fault, active.made);
-        active.links.shuffle(random);
-        for (from, to) in std::mem::take(&mut active.links) {
-            self.net().filter(to, &Rule::From(from), false)?;
-            if fault == Fault::Links {
+        active.rules.shuffle(random);
+        for (host, rule) in std::mem::take(&mut active.rules) {
+            self.net().filter(host, &rule, false)?;
+            if matches!(fault, Fault::Links | Fault::Connections | Fault::Sever) {
                 pause(random, 20..200).await;
             }
         }
@@ -231,7 +244,8 @@ impl Lab {
             }
             // During another fault there may be no writes, and so no fsync.
             Fault::FsyncError => any(random).filter(|_| !others),
-            Fault::Split | Fault::Links => {
+            Fault::Sever => Some(vec![leader?, random.random_range(CENTRAL..NODES)]),
+            Fault::Split | Fault::Links | Fault::Connections => {
                 let mut nodes: Vec<usize> = (0..NODES).collect();
                 nodes.shuffle(random);
                 Some(nodes)
@@ -302,9 +316,12 @@ impl Lab {
     }
 
     fn block_peer_port(&self, node: usize, blocked: bool) -> io::Result<()> {
-        let address: SocketAddr =
-            self.cluster.fleet.nodes[node].peer_address().parse().map_err(io::Error::other)?;
-        self.net().filter(node, &Rule::Port(address.port()), blocked)
+        self.net().filter(node, &Rule::Port(self.peer_ports()?[node]), blocked)
+    }
+
+    fn peer_ports(&self) -> io::Result<Vec<u16>> {
+        let addresses = self.cluster.fleet.nodes.iter().map(|node| node.peer_address().parse::<SocketAddr>());
+        addresses.map(|address| Ok(address.map_err(io::Error::other)?.port())).collect()
     }
 
     /// Waits until a started node serves.
@@ -516,8 +533,7 @@ async fn pause(random: &mut ChaCha8Rng, ms: std::ops::Range<u64>) {
 
 /// The links that a fault cuts.
 fn links(fault: Fault, nodes: &[usize], random: &mut ChaCha8Rng) -> Vec<Link> {
-    let all =
-        || (0..NODES).flat_map(|from| (0..NODES).map(move |to| (from, to))).filter(|(from, to)| from != to);
+    let all = || connections::links(NODES);
     let part: Vec<usize> = nodes[..random.random_range(1..=nodes.len().max(2) - 1)].to_vec();
     let first = nodes[0];
     let hears_nobody: bool = random.random();

@@ -7,6 +7,8 @@
 //! | `fault` | Lists the kinds of fault. |
 //! | `nemesis` | Schedules the faults. |
 //! | `net` | Gives each node a network namespace. |
+//! | `connections` | Resets, clogs and stalls single connections. |
+//! | `backup` | Restores the backup at the end, and compares it with the cluster. |
 //! | `disks` | Gives each node a disk that can lose power. |
 //! | `strace` | Injects fsync failures and delays. |
 //! | `install` | Kills a node while it installs a snapshot. |
@@ -26,7 +28,9 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod backup;
 mod command;
+mod connections;
 mod disks;
 mod fault;
 mod install;
@@ -212,9 +216,13 @@ async fn run(arguments: &Arguments, faults: Vec<Fault>) -> std::io::Result<Verdi
     let (table, leaks) = resources.judge(&names, calm.map(|calm| calm.as_secs_f64()));
     let tally = workload.tally();
     let mut told = workload.stop(ended.is_ok()).await;
-    let (mut broken, mut lacking) = (leaks, Vec::new());
+    let (mut broken, mut lacking, mut restored) = (leaks, Vec::new(), None);
     match ended {
-        Ok(()) => broken.extend(check_convergence(&lab.cluster).await.err()),
+        Ok(()) => {
+            broken.extend(check_convergence(&lab.cluster).await.err());
+            restored =
+                backup::check(&lab.cluster, lab.folder.path()).await.map_err(|why| broken.push(why)).ok();
+        }
         Err(RunError::Broken(what)) => broken.push(what),
         Err(RunError::Harness(what)) => lacking.push(format!("the harness failed: {what}")),
     }
@@ -225,7 +233,7 @@ async fn run(arguments: &Arguments, faults: Vec<Fault>) -> std::io::Result<Verdi
     let leader_changes = leaders.len().saturating_sub(1);
     let made = RunActivity { past, wanted: &faults, leader_changes, seconds };
     let mut outcome = judge(&mut told, &tally, &made, (broken, lacking));
-    outcome.resources = table;
+    (outcome.resources, outcome.restored_revision) = (table, restored);
     outcome.read_rounds = read_rounds.counts();
     let outcome = &outcome;
     let lines = &lab.lines;

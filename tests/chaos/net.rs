@@ -6,6 +6,7 @@
 
 use std::fs::File;
 use std::net::{IpAddr, Ipv4Addr};
+use std::ops::RangeInclusive;
 use std::os::fd::AsFd as _;
 use std::{io, thread};
 
@@ -33,6 +34,19 @@ pub enum Rule {
     Port(u16),
     /// Drops some packets from other hosts.
     Loss,
+    /// Affects the connections that another host opens to this port, from these source ports.
+    Calls { caller: usize, port: u16, sources: RangeInclusive<u16>, effect: Effect },
+}
+
+/// What happens to a connection.
+#[derive(Clone, Copy)]
+pub enum Effect {
+    /// It breaks at its next packet.
+    Reset,
+    /// It stays pending, unless it is already open.
+    StallSetup,
+    /// Its packets are dropped, so TCP delivers the data when the fault ends.
+    Clog,
 }
 
 impl Net {
@@ -69,10 +83,17 @@ impl Net {
             Rule::Hole => format!("OUTPUT ! -d {hub} -m length --length {LARGE}:65535"),
             Rule::Port(port) => format!("INPUT ! -s {hub} -p tcp --dport {port}"),
             Rule::Loss => format!("INPUT ! -s {hub} -m statistic --mode random --probability {LOST}"),
+            Rule::Calls { caller, port, sources, effect } => {
+                let (caller, first, last) = (address(*caller), sources.start(), sources.end());
+                let only = if matches!(effect, Effect::StallSetup) { "--syn" } else { "" };
+                format!("INPUT -s {caller} -p tcp --dport {port} --sport {first}:{last} {only}")
+            }
         };
+        let resets = matches!(rule, Rule::Calls { effect: Effect::Reset, .. });
+        let target = if resets { "REJECT --reject-with tcp-reset" } else { "DROP" };
         let (chain, matches) = what.split_once(' ').unwrap_or_default();
         let inside = enter(host).join(" ");
-        run(&format!("{inside} iptables -w {change} {chain} {matches} -j DROP"))
+        run(&format!("{inside} iptables -w {change} {chain} {matches} -j {target}"))
     }
 
     /// Makes the outgoing link of a host slow, or restores it.

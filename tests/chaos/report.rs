@@ -82,6 +82,12 @@ impl Run<'_> {
                 format!("{votes} by votes, {logs} by logs without a leader")
             }),
             ("longest write gap", format!("{} ms", outcome.longest_write_gap_ms)),
+            (
+                "restored backup",
+                outcome.restored_revision.map_or("not verified".to_owned(), |revision| {
+                    format!("identical at revision {revision}")
+                }),
+            ),
         ]
     }
 

@@ -55,6 +55,8 @@ pub struct Outcome {
     pub longest_write_gap_ms: u64,
     /// The ReadIndex rounds of followers and learners that were confirmed by votes, and by logs.
     pub read_rounds: [u64; 2],
+    /// The revision at which the restored backup was identical to the cluster; `None` if it was not, or was not restored.
+    pub restored_revision: Option<u64>,
     /// Resource usage of the nodes.
     pub resources: Vec<Resource>,
 }
@@ -132,6 +134,7 @@ pub fn judge(
         leader_changes,
         longest_write_gap_ms: told.pace.longest_gap / 1000,
         read_rounds: [0; 2],
+        restored_revision: None,
         resources: Vec::new(),
     }
 }
