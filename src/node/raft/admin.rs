@@ -20,13 +20,13 @@ use openraft::{ChangeMembers, Instant as _, RaftMetrics};
 use tokio::time::Instant;
 
 use crate::raft::error::Error;
-use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::peer::channel::{Me, To};
 use crate::raft::peer::client::adopt;
 use crate::raft::read::ReadMode;
 use crate::raft::replica::Replica;
 use crate::raft::types::TypeConfig;
+use crate::raft::{leader, voter_change};
 use dancu_store::testing::defect::{self, Defect};
 
 /// The agency id under which the cluster's own commands are stored in the request table.
@@ -375,10 +375,11 @@ impl Replica {
         })
     }
 
-    pub(super) async fn change(&self, change: ChangeMembers<u64, Member>, retain: bool) -> Result<(), Error> {
-        let changed = tokio::time::timeout(TIMEOUT, self.raft.change_membership(change, retain)).await;
+    pub(crate) async fn change(&self, change: ChangeMembers<u64, Member>, retain: bool) -> Result<(), Error> {
+        let changed =
+            tokio::time::timeout(TIMEOUT, voter_change::change_membership(&self.raft, change, retain)).await;
         match changed {
-            Ok(Ok(_)) => Ok(()),
+            Ok(Ok(())) => Ok(()),
             Ok(Err(error)) => Err(membership_error(&error)),
             Err(_) => Err(state(
                 "no majority has confirmed the change of members yet: it completes as soon as one does, and \

@@ -51,7 +51,7 @@
 //! | `catching_up` | tracking lagging nodes, for which the log is retained |
 //! | `admin` | forming a cluster and changing its membership |
 //! | `levels` | raising the cluster version |
-//! | `voter_change` | completing an interrupted change of voters |
+//! | `voter_change` | changing the voters by joint consensus |
 //! | `stores` | opening the log, the state and the audit log |
 //! | `log_storage`, `state_machine` | adapters from the stores to openraft's traits |
 //! | `peer` | the protocol between nodes |
@@ -88,7 +88,7 @@
 //! | `proposer` | Writes are decided on uncommitted state. | An entry is appended only under the leadership that decided it, takes effect only on the state that it names, and is acknowledged after its commit. |
 //! | `state_machine` | Applying waits for the local disk, and a snapshot waits for a quorum's hashes. | Delay. Truncating the log lowers its durable position. |
 //! | `trimming` | We decide when to take snapshots and purge. | openraft purges only what a snapshot covers and no stream reads. |
-//! | `voter_change` | A leader completes an abandoned change of voters. | It is an ordinary step of joint consensus. |
+//! | `voter_change` | Even a single voter changes by joint consensus, and a leader completes an abandoned change. | Both are ordinary steps of joint consensus, which openraft validates. |
 //!
 //! # Deliberately absent
 //!

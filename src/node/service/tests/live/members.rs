@@ -70,7 +70,7 @@ async fn unfinished_change_of_voters_is_completed() {
     // The request is cancelled while its first entry waits for the new voter.
     cluster.nodes[second].stop().await;
     let leader = cluster.nodes[0].clone();
-    let change = async || leader.replica().unwrap().raft.change_membership([1, 2], true).await.is_ok();
+    let change = async || leader.replica().unwrap().change([1, 2].into(), true).await.is_ok();
     tokio::select! {
         done = change() => panic!("a voter that does not run has agreed: {done}"),
         () = eventually(|| async { leader.status().voter_change.is_some() }) => {}
