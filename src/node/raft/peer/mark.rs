@@ -20,7 +20,7 @@ use dancu_store::testing::defect::{self, Defect};
 /// The mark for a request with this commit index. It is never beyond that index.
 ///
 /// A new leader's first requests may have no commit index, and so no mark. They carry no write of that leader, which decides
-/// writes only after it has committed an entry.
+/// writes only after it has committed an entry and a quorum has its state (`proposer::decisions`).
 pub fn outgoing(agreement: &Agreement, commit: Option<LogId>) -> Option<StateMark> {
     if raises_commit() {
         return agreement.mark();

@@ -11,7 +11,8 @@
 //! its commands again.
 //!
 //! A new leader starts evaluating once it has applied its whole log, and the last entry is one that it proposed since its
-//! election. Everything that earlier leaders could still commit precedes that entry.
+//! election. Everything that earlier leaders could still commit precedes that entry. The voters may have acknowledged it without
+//! comparing states (see `peer::mark`), so the leader also waits until a quorum is known to have its state.
 //!
 //! A [`Decider`] holds the changes in flight. The leader drops it as soon as openraft rejects or loses one of its entries, or an
 //! entry does not take effect. Changes in flight therefore never carry over into a later term.
@@ -45,6 +46,8 @@ pub struct Decisions {
     account_every: u64,
     /// `None` until this node is the leader.
     current: Option<Current>,
+    /// The last term in which this node, as the leader, knew that a quorum had its state.
+    compared_in: Option<u64>,
 }
 
 struct Current {
@@ -67,7 +70,14 @@ impl Decisions {
     /// Starts without a decider, which is created on first use.
     pub fn new(context: Context, config: &RaftConfig, prefetcher: Prefetcher) -> Self {
         let making = Making { max_bytes: config.max_entry_bytes, with_account: false };
-        Self { context, making, prefetcher, account_every: config.check_every_entries, current: None }
+        Self {
+            context,
+            making,
+            prefetcher,
+            account_every: config.check_every_entries,
+            current: None,
+            compared_in: None,
+        }
     }
 
     /// Decides commands.
@@ -144,7 +154,7 @@ impl Decisions {
     }
 
     /// Creates a decider if everything in the log is applied and the last entry belongs to this leadership.
-    fn begin(&self) -> Option<Current> {
+    fn begin(&mut self) -> Option<Current> {
         if self.context.state.last_applied() != self.context.log.last() {
             return None;
         }
@@ -153,6 +163,15 @@ impl Decisions {
         let own =
             (last.term, last.leader_id) == (leader::term(&self.context.raft), *self.context.raft.node_id());
         let is_last = self.context.log.last() == Some(last);
-        (own && is_last).then(|| Current { decider, is_over: Arc::default() })
+        (own && is_last && self.is_compared(last.term)).then(|| Current { decider, is_over: Arc::default() })
+    }
+
+    /// Whether a quorum had this node's state after it could last have diverged. Voters compare states continuously, so this
+    /// usually holds before an election. Once it has held in a term, the comparison of each entry takes over.
+    fn is_compared(&mut self, term: u64) -> bool {
+        if self.context.unproven().is_none_or(|since| self.context.agreement.has_quorum_match(since)) {
+            self.compared_in = Some(term);
+        }
+        self.compared_in == Some(term) || defect::has(Defect::AckAcrossStates)
     }
 }
