@@ -175,10 +175,10 @@ impl Lab {
                 active.rules = links.into_iter().map(|(from, to)| (to, Rule::From(from))).collect();
             }
             Fault::Connections => {
-                active.rules = connections::impair(self.net(), &self.peer_ports()?, random)?
+                active.rules = connections::impair(self.net(), &self.peer_ports()?, random)?;
             }
             Fault::Sever => {
-                active.rules = connections::sever(self.net(), &self.peer_ports()?, &active.nodes).await?
+                active.rules = connections::sever(self.net(), &self.peer_ports()?, &active.nodes).await?;
             }
             _ => self.hit(&mut active)?,
         }
