@@ -49,6 +49,7 @@ const HASHABLE: &[&str] = &[
 ];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
+    dancu_sources::export_digest(".")?;
     let root = Path::new("proto");
     // Do not watch the whole directory, or editing any other file in it would recompile every crate.
     println!("cargo:rerun-if-changed={}", root.join("dancu").display());

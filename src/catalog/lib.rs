@@ -20,6 +20,10 @@ use std::{env, fs};
 
 pub use self::parse::{Signatures, differences, signatures};
 
+/// The digest of this crate's source files, which is part of the rules digest of `dancu-store`.
+#[doc(hidden)]
+pub const SOURCE_DIGEST: &str = env!("SOURCE_DIGEST");
+
 /// A catalog that cannot be read or is not valid Fluent.
 pub type Error = Box<dyn std::error::Error>;
 

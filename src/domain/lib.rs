@@ -101,3 +101,7 @@ pub mod units;
 pub mod validate;
 
 pub use dancu_proto::error;
+
+/// The digest of this crate's source files, which is part of the rules digest of `dancu-store`.
+#[doc(hidden)]
+pub const SOURCE_DIGEST: &str = env!("SOURCE_DIGEST");

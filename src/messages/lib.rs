@@ -31,6 +31,10 @@ mod tests;
 pub use self::catalog::{Catalog, Text};
 pub use self::message::{Argument, Message};
 
+/// The digest of this crate's source files, which is part of the rules digest of `dancu-store`.
+#[doc(hidden)]
+pub const SOURCE_DIGEST: &str = env!("SOURCE_DIGEST");
+
 /// The messages that cross the API: rejections, errors and notes, and the names of fields and enum values.
 pub mod api {
     include!(concat!(env!("OUT_DIR"), "/messages.rs"));

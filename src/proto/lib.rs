@@ -30,6 +30,10 @@ pub mod status;
 pub use self::lineage_file::LineageFileError;
 pub use self::parts::{is_json_within_limits, too_many_parts};
 
+/// The digest of this crate's source files, which is part of the rules digest of `dancu-store`.
+#[doc(hidden)]
+pub const SOURCE_DIGEST: &str = env!("SOURCE_DIGEST");
+
 /// Public API: persons, writes, reads, verification.
 pub mod registry {
     /// Version 1. The parent module re-exports its contents.

@@ -10,6 +10,10 @@ use std::io;
 
 use ring::digest::{Context, SHA256};
 
+/// The digest of this crate's source files, which is part of the rules digest of `dancu-store`.
+#[doc(hidden)]
+pub const SOURCE_DIGEST: &str = env!("SOURCE_DIGEST");
+
 /// An incremental SHA-256 hasher.
 #[derive(Clone)]
 pub struct Sha256(Context);

@@ -22,7 +22,8 @@ use tokio_util::sync::CancellationToken;
 use super::fleet::Issuer;
 use super::generate;
 
-const POLICIES: &str = include_str!("../../../cluster/policy.toml");
+// A link to cluster/policy.toml, because `cargo package` takes nothing from outside the crate.
+const POLICIES: &str = include_str!("policy.toml");
 /// The test people, and the writes that put them into their situations.
 const PEOPLE: &str = include_str!("sample.json");
 /// The size of the synthetic population.

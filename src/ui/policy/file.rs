@@ -285,8 +285,7 @@ pub fn sample() -> dancu_domain::policy::Policies {
     use dancu_proto::registry::ApplyPoliciesRequest;
     use dancu_proto::store::PolicyRow;
 
-    let sample: File =
-        toml::from_str(include_str!("../../../cluster/policy.toml")).expect("it is well formed");
+    let sample: File = toml::from_str(include_str!("sample.toml")).expect("it is well formed");
     let (procedures, policies, agencies) = sample.parts().expect("each word is known");
     let asked = ApplyPoliciesRequest { procedures, policies, agencies, deleted_policies: Vec::new() };
     let rows = change::all(&Policies::default(), &asked).expect("it can be put");

@@ -87,7 +87,9 @@ pub fn unsafe_code(source: &Source) -> Vec<String> {
 
 /// Finds impure code in the domain.
 pub fn pure(source: &Source) -> Vec<String> {
-    let found = IMPURE.iter().filter(|word| has_word(source.code_outside_tests(), word));
+    // This macro is evaluated by the compiler.
+    let code = source.code_outside_tests().replace("env!(", "(");
+    let found = IMPURE.iter().filter(|word| has_word(&code, word));
     found.map(|word| format!("{}: the domain is pure and must not name {word}", source.path)).collect()
 }
 
@@ -185,5 +187,6 @@ fn clock_in_the_domain_is_found() {
     let bad = |code: &str| pure(&Source::new("src/domain/a.rs", code)).len();
     assert_eq!(bad("use std::time::Instant;"), 1);
     assert_eq!(bad("std::fs::read(path)"), 1);
+    assert_eq!((bad("env::var(name)"), bad("env!(\"NAME\")")), (1, 0));
     assert_eq!(bad("use std::time::Duration; fn net_of() {}\n#[cfg(test)]\nmod tests { use std::env; }"), 0);
 }

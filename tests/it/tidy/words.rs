@@ -39,8 +39,8 @@ pub fn unwraps(source: &Source) -> Vec<String> {
 /// Finds the printing macros, which panic if the reader has closed the pipe. Libraries log with tracing, and commands print with
 /// `dancu_ui::output` and `dancu_ui::errln`.
 pub fn prints(source: &Source) -> Vec<String> {
-    // Build scripts, and the crate `catalog` that they call, print instructions for Cargo.
-    if matches!(source.top(), "build" | "catalog") || source.module() == "build" {
+    // Build scripts, and the crates that they call, print instructions for Cargo.
+    if matches!(source.top(), "build" | "catalog" | "sources") || source.module() == "build" {
         return Vec::new();
     }
     let words = ["println!(", "print!(", "eprintln!(", "eprint!("];

@@ -23,6 +23,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::LazyLock;
 
 use dancu_domain::policy::PolicyKey;
 use dancu_proto::store::row_change::Change;
@@ -154,12 +155,23 @@ fn invalid_entry(id: LogId, why: &str) -> StorageError {
     StorageError::corrupt(format!("log entry {}", id.index), why)
 }
 
-/// A digest of the source code of the rules, computed by `build.rs`. Builds with different digests may decide differently.
-pub(super) const RULES_DIGEST: &str = env!("DANCU_RULES_DIGEST");
+/// A digest of every file that can affect the result of a write: code, protocols, messages and data tables. Builds with the same
+/// digest must decide identically, so a node reports a different result only if its digest is the same as the leader's.
+pub(super) static RULES_DIGEST: LazyLock<String> = LazyLock::new(|| {
+    let crates = [
+        dancu_catalog::SOURCE_DIGEST,
+        dancu_domain::SOURCE_DIGEST,
+        dancu_messages::SOURCE_DIGEST,
+        dancu_proto::SOURCE_DIGEST,
+        dancu_sha256::SOURCE_DIGEST,
+        env!("SOURCE_DIGEST"),
+    ];
+    dancu_sha256::hex(&dancu_sha256::Sha256::digest(crates.concat())[..8])
+});
 
 /// The entry's [`Account`], if it has one and this build has the same rules, so that this node can decide the entry again.
 pub(super) fn checkable_account(changes: &Changes) -> Option<&Account> {
-    changes.account.as_ref().filter(|account| account.rules_digest == RULES_DIGEST)
+    changes.account.as_ref().filter(|account| account.rules_digest == *RULES_DIGEST)
 }
 
 /// Decides an entry again on the state at `before`, and returns the position that this node's own decision leads to.

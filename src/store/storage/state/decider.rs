@@ -216,7 +216,7 @@ impl Decider {
         let rows = Arc::new(tables.rows);
         let account = making.with_account.then(|| Account {
             batch: commands.encode(replies.len()).into(),
-            rules_digest: RULES_DIGEST.to_owned(),
+            rules_digest: RULES_DIGEST.clone(),
         });
         let mut changes = changes::encode(before, &position, &rows, earliest_expiry, account);
         changes.replaced = replaced::list(&replaced);

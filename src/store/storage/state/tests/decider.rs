@@ -290,14 +290,3 @@ fn commands_after_a_version_increase_have_the_same_result_in_all_builds() {
     });
     assert_eq!(found[0], found[1]);
 }
-
-#[test]
-fn rules_digest_covers_every_data_table() {
-    let covered: Vec<&str> = env!("DANCU_RULES_FILES").split(' ').collect();
-    let includes = include_str!("../../../../domain/data/mod.rs").split("include_str!(\"").skip(1);
-    let tables: Vec<&str> = includes.map(|rest| rest.split('"').next().unwrap()).collect();
-    assert!(tables.contains(&"communes34.csv"), "{tables:?}");
-    for table in tables {
-        assert!(covered.contains(&format!("../domain/data/{table}").as_str()), "{table}");
-    }
-}
