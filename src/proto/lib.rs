@@ -55,6 +55,7 @@ pub mod cluster {
 }
 
 /// API between nodes.
+#[doc(hidden)]
 pub mod peer {
     /// Version 1. The parent module re-exports its contents.
     pub mod v1 {
@@ -65,6 +66,7 @@ pub mod peer {
 }
 
 /// Formats of files and log entries.
+#[doc(hidden)]
 pub mod store {
     /// Version 1. The parent module re-exports its contents.
     pub mod v1 {

@@ -1,7 +1,6 @@
 //! Fuzz targets for receipts and for the sets of public keys that verify them. See `dancu_node::testing::fuzz`.
 
-use super::keys::{Key, KeySet, thumbprint};
-use super::{Refused, check};
+use super::{Key, KeySet, Refused, check, thumbprint};
 
 /// A set with one key that has signed nothing.
 pub fn keys() -> KeySet {
@@ -33,7 +32,7 @@ pub fn key_set(text: &[u8]) {
 pub fn seeds() -> Vec<(u8, Vec<u8>)> {
     let keys = keys();
     let header = format!(r#"{{"alg":"EdDSA","kid":"{}","typ":"{}"}}"#, keys.keys[0].kid, super::TYPE);
-    let encoded = |text: &str| base64::Engine::encode(&super::BASE64URL, text);
+    let encoded = |text: &str| base64::Engine::encode(&base64::prelude::BASE64_URL_SAFE_NO_PAD, text);
     let receipt = format!("{}.{}.{}~WyJzIl0~", encoded(&header), encoded("{}"), encoded(&"s".repeat(64)));
     vec![(0, receipt.into_bytes()), (1, keys.to_json().to_string().into_bytes())]
 }

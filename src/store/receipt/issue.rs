@@ -8,10 +8,10 @@ use dancu_proto::registry::{Receipt, ResponseMeta};
 use dancu_sha256::{Sha256, hex};
 use serde_json::json;
 
-use super::content::{AuditPosition, Content, Disclosed};
 use super::disclosure::{self, CLAIM, HASH, SUBJECT};
-use super::statement::{Attestable, Statement, VERIFY};
-use super::{MAX_BYTES, Signer, VERSION, claim};
+use super::statement::{Attestable, Statement};
+use super::{AuditPosition, Content, Disclosed, MAX_BYTES, Signer, VERIFY, VERSION, claim};
+use crate::storage::sealing::random;
 
 /// The largest receipt that the releases before receipt version 3 verify.
 const EARLIER_MAX_BYTES: usize = 64 << 10;
@@ -83,7 +83,7 @@ impl Issuer {
         let caveats = statement.caveats_on(day_in_viet_nam(signer.time_ms));
         let mut disclosures = Vec::new();
         let mut disclose = |name: &str, value| {
-            let disclosure = disclosure::salted(name, value).ok_or(NotIssued::NoRandomness)?;
+            let disclosure = disclosure::salted(random().map_err(|_| NotIssued::NoRandomness)?, name, value);
             disclosures.push(disclosure.text);
             Ok::<_, NotIssued>(disclosure.hash)
         };

@@ -24,9 +24,7 @@ use prost::Message as _;
 use ring::rand::SystemRandom;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 
-use super::content::Content;
-use super::jws;
-use super::keys::thumbprint;
+use super::{Content, jws, thumbprint};
 use crate::storage::error::StorageError;
 use crate::storage::{codec, files};
 

@@ -12,25 +12,8 @@ use dancu_proto::registry::{
     VerifyHouseholdRequest, VerifyHouseholdResponse, VerifyIdentifierLinkRequest,
     VerifyIdentifierLinkResponse, VerifyRequest, VerifyResponse,
 };
+use dancu_receipt::{DOCUMENT_NOT_CHECKED, ID_CANCELLED, OTHER_DATE, PAST_STATE, UNDER_REVIEW, VERIFY};
 use serde_json::{Map, Value, json};
-
-/// The method of all receipts of versions 1 and 2.
-pub(super) const VERIFY: &str = "Verify";
-
-/// The caveat that the request identified a person by a canceled personal id.
-pub const ID_CANCELLED: &str = "id_cancelled";
-
-/// The caveat that a document served only to find a person. The document may be expired or revoked.
-pub const DOCUMENT_NOT_CHECKED: &str = "document_not_checked";
-
-/// The caveat that a document, an age or another claim was checked for another date than that of the receipt. The holder can withhold that date.
-pub const OTHER_DATE: &str = "other_date";
-
-/// The caveat that the request read an earlier state of the registry. The record may have changed before the receipt was issued.
-pub const PAST_STATE: &str = "past_state";
-
-/// The caveat of a result with fields that are under review. The verdicts mark them, or for a read, a disclosed value of this name.
-pub const UNDER_REVIEW: &str = "under_review";
 
 /// The parts of a request and its response that a receipt attests.
 #[derive(Default)]

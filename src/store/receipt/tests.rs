@@ -1,6 +1,7 @@
 //! Tests issuing and verifying receipts, both valid ones and every kind of invalid one.
 
 use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64URL;
 use dancu_domain::level::HIGHEST;
 use dancu_proto::registry::claim::Value as Claimed;
 use dancu_proto::registry::{

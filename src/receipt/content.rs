@@ -4,11 +4,10 @@ use dancu_proto::json::named;
 use dancu_proto::registry::{AttestedAnswer, Standing};
 use serde::{Deserialize, Serialize};
 
-use super::claim;
-use super::statement::VERIFY;
+use super::{VERIFY, claim};
 
-/// The signed payload, described in `receipt/mod.rs`. Unknown members are rejected, because they would be signed but
-/// not understood.
+/// The signed payload, described in `src/receipt/lib.rs`. Unknown members are rejected, because they would be
+/// signed but not understood.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Content {
@@ -80,7 +79,8 @@ impl Content {
     }
 
     /// Returns `iss` and `iat`, which repeat other members for JOSE libraries. Version 1 has neither.
-    pub(super) fn registered(version: u32, cluster_id: &str, time_ms: u64) -> (Option<String>, Option<u64>) {
+    #[doc(hidden)]
+    pub fn registered(version: u32, cluster_id: &str, time_ms: u64) -> (Option<String>, Option<u64>) {
         if version == 1 { (None, None) } else { (Some(cluster_id.to_owned()), Some(time_ms / 1000)) }
     }
 }

@@ -1,45 +1,10 @@
-//! Selective disclosure (RFC 9901). A receipt contains only salted hashes of personal values, so that its holder can reveal each
-//! value separately.
+//! Decodes the disclosures that the holder of a receipt presents.
 
 use base64::Engine as _;
-use dancu_sha256::Sha256;
 use serde_json::Value;
 
+use super::disclosure::CLAIM;
 use super::{BASE64URL, Refused};
-use crate::storage::sealing::random;
-
-/// The length of a salt, in bytes.
-const SALT: usize = 16;
-
-/// The name of the disclosure of the person's key.
-pub const SUBJECT: &str = "subject";
-
-/// The name of the disclosure of a claim.
-pub const CLAIM: &str = "claim";
-
-/// `_sd_alg`.
-pub const HASH: &str = "sha-256";
-
-/// A value prepared for disclosure.
-pub struct Disclosure {
-    /// The disclosure for the holder.
-    pub text: String,
-    /// Its hash for the receipt.
-    pub hash: String,
-}
-
-/// Creates a disclosure with a random salt. Returns `None` if the system has no randomness, in which case nothing may be signed.
-pub fn salted(name: &str, value: Value) -> Option<Disclosure> {
-    let salt = random::<SALT>().ok()?;
-    let parts = Value::from(vec![Value::from(BASE64URL.encode(salt)), Value::from(name), value]);
-    let text = BASE64URL.encode(parts.to_string());
-    Some(Disclosure { hash: hash(&text), text })
-}
-
-/// The hash of a disclosure's text.
-pub fn hash(text: &str) -> String {
-    BASE64URL.encode(Sha256::digest(text))
-}
 
 /// A value that the receipt's holder has disclosed.
 #[derive(Clone, PartialEq, Eq)]

@@ -78,6 +78,7 @@ pub fn thumbprint(public_key: &[u8]) -> String {
 
 impl KeySet {
     /// Builds the key set from the replicated rows.
+    #[doc(hidden)]
     pub fn of(cluster_id: String, rows: Vec<(u64, ReceiptKeysRow)>) -> Self {
         let of_node = |(node_id, row): (u64, ReceiptKeysRow)| {
             row.keys.into_iter().map(move |key| Key {

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use dancu_proto::registry::ReceiptVerdict;
 
 use super::content::Content;
-use super::disclosure::{self, CLAIM, HASH, Opened, SUBJECT};
+use super::disclosure::{self, CLAIM, HASH, SUBJECT};
 use super::jws::Parts;
 use super::keys::KeySet;
+use super::opened::{self, Opened};
 use super::{MAX_BYTES, VERSION};
 
 /// The reason why a receipt is not valid.
@@ -143,7 +144,7 @@ fn opened(content: &Content, disclosures: &[&str]) -> Result<Vec<Opened>, Refuse
     let mut closed: BTreeMap<String, Option<usize>> = whole.chain(of_verdicts).collect();
     let open = |text: &&str| {
         let verdict = closed.remove(&disclosure::hash(text)).ok_or(Refused::WrongDisclosure)?;
-        disclosure::opened(text, verdict)
+        opened::opened(text, verdict)
     };
     disclosures.iter().map(open).collect()
 }
