@@ -14,7 +14,7 @@ target_dir=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}")
 cache_dir=${XDG_CACHE_HOME:-$HOME/.cache}/dancu
 # The Python environment, which tests/python/venv.sh creates.
 # shellcheck disable=SC2034
-venv=$cache_dir/python-$(sha256sum tests/python/requirements.txt | cut -c 1-16)
+venv=$cache_dir/python-$(sha256sum docs/examples/python/requirements.txt | cut -c 1-16)
 # shellcheck disable=SC2034
 dancu=$target_dir/release/dancu
 

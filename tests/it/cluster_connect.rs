@@ -22,7 +22,7 @@ fn printed(text: &str) -> String {
     blocks.find(|block| block.contains(text)).unwrap_or_else(|| panic!("no block has {text}")).to_owned()
 }
 
-/// Runs a program from `tests/clients` or `tests/python`, passing it the addresses, a certificate directory and a personal id.
+/// Runs a program from `docs/examples`, passing it the addresses, a certificate directory and a personal id.
 fn client(program: &str, addresses: &str, certificate: &Path, id: &str) -> Command {
     let mut client = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/run"));
     client.args([program, addresses]).arg(certificate).arg(id);
@@ -53,10 +53,10 @@ fn bank_asks_in_each_language(dev: &Dev, calls: &str) {
     assert!(code == 0 && out.contains("\"all_match\":true"), "{verify}\n{out}{err}");
 
     for program in [
-        "tests/clients/verify.py",
-        "tests/clients/verify.js",
-        "tests/clients/verify.php",
-        "tests/clients/rust",
+        "docs/examples/python/verify.py",
+        "docs/examples/node/verify.js",
+        "docs/examples/php/verify.php",
+        "docs/examples/rust",
     ] {
         let (code, out, err) = ended(client(program, &address, &bank, "001190987654").output().unwrap());
         assert_eq!((code, out.as_str()), (0, "verdicts: match match\nstanding: alive\n"), "{program}: {err}");
@@ -70,7 +70,7 @@ async fn cluster_keeps_serving_a_channel_when_a_node_stops() {
     api::registry(&addresses[0]).create_person(api::create("add", citizen(1))).await.unwrap();
     let certificate = cluster.certified.issuer.agency_folder.clone();
     let target = format!("ipv4:{}", addresses.join(","));
-    let mut client = client("tests/python/nodes.py", &target, &certificate, &personal_id(1));
+    let mut client = client("docs/examples/python/nodes.py", &target, &certificate, &personal_id(1));
     let mut client = client.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let (mut questions, answers) = (client.stdin.take().unwrap(), client.stdout.take().unwrap());
     let mut answers = BufReader::new(answers).lines();
@@ -135,7 +135,7 @@ fn cluster_answers_curl_and_python_as_documented() {
     }
     drop(output);
 
-    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/python/connect.py");
+    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/examples/python/connect.py");
     let mut python = Command::new("python3");
     python.arg(program).arg(&address).arg(dev.folder("tls")).args(["001190987654", "tax"]);
     let (code, out, err) = ended(python.output().unwrap());

@@ -29,7 +29,7 @@ fn release_check(root: &Path, arguments: &[&str]) -> (Option<i32>, String, Strin
 fn results_survive_an_interruption_and_count_only_for_their_commit() {
     let directory = tempfile::tempdir().unwrap();
     let root = directory.path();
-    for name in ["docs", "scripts", "target", "tests/python"] {
+    for name in ["docs/examples/python", "scripts", "target"] {
         fs::create_dir_all(root.join(name)).unwrap();
     }
     for name in [
@@ -37,7 +37,7 @@ fn results_survive_an_interruption_and_count_only_for_their_commit() {
         "docs/upgrading.md",
         "scripts/lib.sh",
         "scripts/release-check",
-        "tests/python/requirements.txt",
+        "docs/examples/python/requirements.txt",
     ] {
         fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join(name), root.join(name)).unwrap();
     }

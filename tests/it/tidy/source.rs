@@ -91,7 +91,8 @@ pub fn all_text() -> Vec<Source> {
     let names: Vec<String> = names.filter_map(|name| name.into_string().ok()).collect();
     let ours = |name: &&String| !["target", "data", ".git"].contains(&name.as_str());
     let mut files = files(&names.iter().filter(ours).map(String::as_str).collect::<Vec<_>>(), &[]);
-    files.retain(|file| file.path != ".cargo/prebuilt-rocksdb.toml" && !file.path.contains("/target/"));
+    let is_built = |path: &str| path.contains("/target/") || path.contains("/node_modules/");
+    files.retain(|file| file.path != ".cargo/prebuilt-rocksdb.toml" && !is_built(&file.path));
     files
 }
 

@@ -1,6 +1,6 @@
 """Mirrors a change feed into a table. The cursor is stored with the data, so each change is applied exactly once.
 
-    python tests/python/feed.py 127.0.0.1:7004 dancu-dev/certs/clients/agency-dancu-dev tax people.db
+    python docs/examples/python/feed.py 127.0.0.1:7004 dancu-dev/certs/clients/agency-dancu-dev tax people.db
 """
 
 import itertools

@@ -1,6 +1,6 @@
 """The connection recipe for grpcio: one channel to all nodes, which avoids those that are down, hung or not ready.
 
-    python tests/python/nodes.py registry.dancu.example:7001 dancu-certs/clients/agency-BANK01 001190987654
+    python docs/examples/python/nodes.py registry.dancu.example:7001 dancu-certs/clients/agency-BANK01 001190987654
 
 The program starts a verification for each input line, and prints the line with the outcome. See docs/failover.md.
 """

@@ -1,6 +1,6 @@
 """Verifies a person and follows a change feed, using only Python's standard library.
 
-    python tests/python/connect.py 127.0.0.1:7001 dancu-dev/certs/clients/agency-dancu-dev 001190987654 tax
+    python docs/examples/python/connect.py 127.0.0.1:7001 dancu-dev/certs/clients/agency-dancu-dev 001190987654 tax
 """
 
 import http.client

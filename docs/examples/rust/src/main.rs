@@ -1,16 +1,17 @@
-//! An example client that verifies a person's details with `dancu::client`. Its arguments are a node's address, a certificate
-//! directory and the person's personal ID:
+//! An example client that verifies a person's details with `dancu::client`, and checks the signed receipt. Its arguments are a
+//! node's address, a certificate directory and the person's personal ID:
 //!
 //!     cargo run -- 127.0.0.1:7001 dancu-dev/certs/clients/agency-dancu-dev 001190987654
 
 use std::error::Error;
 use std::path::Path;
 
-use dancu::client::{Certificates, Client, ClientOptions};
+use dancu::client::{Certificates, Client, ClientOptions, receipt_text};
 use dancu::proto::json::word;
 use dancu::proto::registry::claim::Value;
 use dancu::proto::registry::person_key::Key;
 use dancu::proto::registry::{Attribute, Claim, LegalBasis, PartialDate, PersonKey, ReadOptions, Subject};
+use dancu::receipt::{KeySet, check};
 
 /// The library leaves the choice of an allocator to the program.
 #[global_allocator]
@@ -47,10 +48,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
         ],
         ..Subject::default()
     };
-    let response = client.verify(subject, ReadOptions::default()).await?;
+    let response = client.verify_with_receipt(subject, ReadOptions::default()).await?;
     let verdicts: Vec<&str> = response.verdicts.iter().map(|it| word(it.verdict())).collect();
     println!("verdicts: {}", verdicts.join(" "));
     let standing = word(response.standing());
     println!("standing: {}", if standing.is_empty() { "not disclosed" } else { standing });
+
+    // Anyone who has the cluster's public keys can do this, offline.
+    let keys = KeySet::parse(client.receipt_keys().await?.as_bytes())?;
+    check(&receipt_text(&response.receipt.ok_or("there is no receipt")?), &keys)?;
     Ok(())
 }

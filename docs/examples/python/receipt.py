@@ -1,6 +1,6 @@
 """Checks a dancu receipt with joserfc, a general-purpose JOSE library.
 
-    python tests/python/receipt.py RECEIPT JWKS     (files: "JWS~DISCLOSURE~..~", and the key set that a node serves at
+    python docs/examples/python/receipt.py RECEIPT JWKS     (files: "JWS~DISCLOSURE~..~", and the key set that a node serves at
                                                      /.well-known/jwks.json)
 
 The library does all the cryptography. This file adds the checks that are left to the relying party: the key must match the node

@@ -1,6 +1,6 @@
 // Uses the recipe in nodes.js. Starts a verification for each input line, and prints the line with the outcome.
 //
-//     npm install && node verify.js ../../../proto registry.dancu.example:7001 DIRECTORY 001190987654
+//     npm install && node verify.js ../../../../proto registry.dancu.example:7001 DIRECTORY 001190987654
 
 import { createInterface } from "node:readline";
 import grpc from "@grpc/grpc-js";

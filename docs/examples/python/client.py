@@ -3,7 +3,7 @@
 The messages and services are built from gRPC reflection, so no generated code, .proto file or dancu library is
 needed. Run it against `dancu dev` as tests/python/run does:
 
-    python tests/python/client.py 127.0.0.1:7004 dancu-dev/certs/clients/agency-dancu-dev
+    python docs/examples/python/client.py 127.0.0.1:7004 dancu-dev/certs/clients/agency-dancu-dev
 """
 
 import json
