@@ -1,4 +1,5 @@
-//! The seeds of randomized tests. `DANCU_SEED` replays one seed, and `DANCU_SEEDS` widens a search.
+//! The seeds of randomized tests. They are fixed by default, so that a result depends only on the code. `DANCU_SEED=N` replays one
+//! seed, `DANCU_SEED=random` gives a new one to each test that uses a single seed, and `DANCU_SEEDS` widens a search.
 
 use std::hash::{BuildHasher, RandomState};
 use std::ops::Range;
@@ -10,12 +11,12 @@ use proptest::test_runner::{Config, RngSeed};
 
 /// The seed in `DANCU_SEED`.
 pub fn given() -> Option<u64> {
-    number("DANCU_SEED")
+    if is_random() { None } else { number("DANCU_SEED") }
 }
 
-/// The given seed, or a new one. Prints the command that reproduces the run.
+/// The given seed, a random one on request, or else 1. Prints the command that reproduces the run.
 pub fn seed() -> u64 {
-    let seed = given().unwrap_or_else(random);
+    let seed = if is_random() { random() } else { given().unwrap_or(1) };
     println!("{}", repeat(seed));
     seed
 }
@@ -65,6 +66,10 @@ pub fn random_cases() -> Config {
 pub fn repeat(seed: u64) -> String {
     let thread = thread::current();
     format!("repeat with: DANCU_SEED={seed} scripts/test -E 'test(={})'", thread.name().unwrap_or_default())
+}
+
+fn is_random() -> bool {
+    std::env::var_os("DANCU_SEED").is_some_and(|value| value == "random")
 }
 
 /// A seed that leaves room for any number of consecutive ones.

@@ -175,6 +175,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(dancu_testkit::seeds::random_cases())]
+
         #[test]
         fn entries_survive_the_round_trip(original in an_entry()) {
             let bytes = Bytes::from(entry(&original).encode_to_vec());

@@ -144,6 +144,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(dancu_testkit::seeds::random_cases())]
+
         /// No two entries of one log contradict each other.
         #[test]
         fn entries_of_one_log_agree(steps in proptest::collection::vec((0u64..3, 0u64..4), 2..40)) {

@@ -386,7 +386,7 @@ mod tests {
     }
 
     proptest! {
-        #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
+        #![proptest_config(ProptestConfig { cases: 64, ..dancu_testkit::seeds::random_cases() })]
 
         #[test]
         fn proofs_fail_after_any_flipped_bit(

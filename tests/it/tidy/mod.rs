@@ -4,7 +4,7 @@
 //! |---|---|
 //! | imports.rs | Modules of `dancu-node` and `dancu-store` import only the modules and crates (openraft, rocksdb) that they are allowed to use. Unsafe code stays in one file. |
 //! | sizes.rs | Files and functions do not exceed their maximum length. |
-//! | words.rs | Every file has module docs, and no file contains a forbidden word. |
+//! | words.rs | Every file has module docs, no file contains a forbidden word, and property tests are seeded. |
 //! | proto.rs | Every declaration in a .proto file has a comment. |
 //! | samples.rs | The sample configurations in cluster/ match those that the code generates. |
 //! | monitoring.rs | The alerting rules and the dashboard use only metrics that exist. |
@@ -73,6 +73,11 @@ fn files_and_functions_are_short() {
 #[test]
 fn nothing_unfinished_is_left_in() {
     check_rust(&["src", "tests"], words::unfinished);
+}
+
+#[test]
+fn property_tests_are_seeded() {
+    check_rust(&["src", "tests"], words::unseeded);
 }
 
 #[test]

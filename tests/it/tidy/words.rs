@@ -72,6 +72,19 @@ fn occurrences(source: &Source, text: &str, words: &[&str], advice: &str) -> Vec
     complaints
 }
 
+/// Finds property tests that would draw their own random seed.
+pub fn unseeded(source: &Source) -> Vec<String> {
+    let first_lines = source.code.split("proptest! {\n").skip(1).filter_map(|block| block.lines().next());
+    let unseeded = first_lines.filter(|line| !line.contains("random_cases()"));
+    unseeded.map(|_| format!("{}: configure proptest! with seeds::random_cases()", source.path)).collect()
+}
+
+#[test]
+fn property_test_with_its_own_seed_is_found() {
+    let bad = |line: &str| unseeded(&Source::new("src/a.rs", &format!("proptest! {{\n{line}\n}}"))).len();
+    assert_eq!((bad("#[test]"), bad("#![proptest_config(random_cases())]")), (1, 0));
+}
+
 #[test]
 fn file_without_docs_is_found() {
     assert_eq!(module_docs(&Source::new("src/a.rs", "use std::fs;\n//! late\n")).len(), 1);

@@ -145,6 +145,8 @@ fn steps(most: usize) -> impl Strategy<Value = Vec<Step>> {
 }
 
 proptest! {
+    #![proptest_config(dancu_testkit::seeds::random_cases())]
+
     #[test]
     fn survivor_has_all_known_entries_and_no_other_history_joins(
         before in steps(150),
