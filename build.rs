@@ -12,13 +12,14 @@ use prost::Message;
 use protox::Compiler;
 use protox::prost_reflect::{
     DescriptorPool, DynamicMessage, EnumDescriptor, EnumValueDescriptor, FieldDescriptor, Kind,
-    MessageDescriptor, OneofDescriptor, ReflectMessage, ServiceDescriptor,
+    MessageDescriptor, OneofDescriptor, ReflectMessage,
 };
 
-use self::proto::openapi;
+use self::proto::{openapi, services};
 
 mod proto {
     pub mod openapi;
+    pub mod services;
 }
 
 /// The file that defines the custom options. Only this build script reads them.
@@ -77,7 +78,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     fs::write(out.join("dancu.debug.rs"), redacted.iter().map(debug_impls).collect::<String>())?;
     fs::write(out.join("dancu.json.rs"), json_form(&pool)?)?;
     fs::write(out.join("dancu.registry.rs"), person_accessors(&pool) + &status_codes(&pool))?;
-    fs::write(out.join("dancu.methods.rs"), methods(&pool)?)?;
+    fs::write(
+        out.join("dancu.methods.rs"),
+        services::public_methods(&pool)? + &services::unary_methods(&pool)?,
+    )?;
     let openapi = openapi::description(&pool, |package| PUBLIC.contains(&package), |of| words(of).0);
     fs::write(out.join("dancu.openapi.json"), openapi.to_string())?;
     config
@@ -189,23 +193,6 @@ fn json_form(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
         }
     }
     Ok(code)
-}
-
-/// Generates a macro that lists the path, request type and response type of each public method.
-fn methods(pool: &DescriptorPool) -> Result<String, std::fmt::Error> {
-    let mut code =
-        "/// Calls the given macro with `(path, request type, response type),` for each public method.
-        #[macro_export]
-        macro_rules! with_public_methods { ($callback:ident) => { $callback! {\n"
-            .to_owned();
-    let services: Vec<_> = pool.services().collect();
-    let public = services.iter().filter(|it| PUBLIC.contains(&it.parent_file().package_name()));
-    for method in public.flat_map(ServiceDescriptor::methods) {
-        let path = format!("/{}/{}", method.parent_service().full_name(), method.name());
-        let [request, answer] = [method.input(), method.output()].map(|of| rust_path(of.full_name()));
-        writeln!(code, "({path:?}, $crate::{request}, $crate::{answer}),")?;
-    }
-    Ok(code + "} }; }\n")
 }
 
 /// Generates the methods that copy and swap a single field of a `Person` by field number.
@@ -447,14 +434,19 @@ fn case_path(of: &OneofDescriptor, field: &FieldDescriptor) -> String {
 /// The type of a oneof, as prost names it.
 fn oneof_path(of: &OneofDescriptor) -> String {
     let message = of.parent_message();
-    let mut module = String::new();
-    for letter in message.name().chars() {
-        if letter.is_uppercase() && !module.is_empty() {
-            module.push('_');
+    format!("{}::{}::{}", rust_path(message.package_name()), snake(message.name()), camel(of.name()))
+}
+
+/// Converts `PersonUid` to `person_uid`.
+fn snake(name: &str) -> String {
+    let mut snake = String::new();
+    for letter in name.chars() {
+        if letter.is_uppercase() && !snake.is_empty() {
+            snake.push('_');
         }
-        module.extend(letter.to_lowercase());
+        snake.extend(letter.to_lowercase());
     }
-    format!("{}::{module}::{}", rust_path(message.package_name()), camel(of.name()))
+    snake
 }
 
 /// Converts `person_uid` to `PersonUid`.

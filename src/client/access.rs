@@ -1,6 +1,5 @@
 //! Calls that read selected fields of a record, and calls that read households.
 
-use dancu_proto::registry::data_access_client::DataAccessClient;
 use dancu_proto::registry::{
     AttributeSet, PersonField, PersonKey, ReadAttributeSetRequest, ReadAttributeSetResponse,
     ReadHouseholdResponse, ReadOptions, ReadPersonAttributesResponse, RequestContext,
@@ -10,7 +9,7 @@ use super::retry::Kind;
 use super::{Client, ClientError, receipt};
 
 calls! {
-    registry::data_access_client::DataAccessClient;
+    registry::data_access;
 
     /// Reads 1 to 32 fields of a record.
     ///
@@ -21,7 +20,7 @@ calls! {
         fields: &[PersonField],
         options: ReadOptions
     ) -> ReadPersonAttributesResponse =
-        read_person_attributes(ReadPersonAttributesRequest {
+        ReadPersonAttributes(ReadPersonAttributesRequest {
             key: Some(key),
             fields: fields.iter().map(|field| *field as i32).collect(),
             options: Some(options),
@@ -37,7 +36,7 @@ calls! {
         fields: &[PersonField],
         options: ReadOptions
     ) -> ReadPersonAttributesResponse =
-        read_person_attributes(ReadPersonAttributesRequest {
+        ReadPersonAttributes(ReadPersonAttributesRequest {
             key: Some(key),
             fields: fields.iter().map(|field| *field as i32).collect(),
             options: Some(options),
@@ -50,21 +49,21 @@ calls! {
     /// # Errors
     /// Only when no endpoint responds within the deadline.
     ask attribute_sets() -> Vec<AttributeSet> =
-        list_attribute_sets(ListAttributeSetsRequest {}).map(|answer| answer.sets);
+        ListAttributeSets(ListAttributeSetsRequest {}).map(|answer| answer.sets);
 
     /// Reads the household of a person, all members at one revision.
     ///
     /// # Errors
     /// As [`Client::read`]; a person without a household gets an empty one.
     read household(key: PersonKey, options: ReadOptions) -> ReadHouseholdResponse =
-        read_household(ReadHouseholdRequest { key: Some(key), options: Some(options), receipt: false });
+        ReadHousehold(ReadHouseholdRequest { key: Some(key), options: Some(options), receipt: false });
 
     /// Like [`Client::household`], and also returns a signed receipt for the members.
     ///
     /// # Errors
     /// As [`Client::verify_with_receipt`].
     read household_with_receipt(key: PersonKey, options: ReadOptions) -> ReadHouseholdResponse =
-        read_household(ReadHouseholdRequest { key: Some(key), options: Some(options), receipt: true })
+        ReadHousehold(ReadHouseholdRequest { key: Some(key), options: Some(options), receipt: true })
         .and_then(|response| receipt::require(response.receipt.as_ref()).map(|()| response));
 }
 
@@ -105,7 +104,7 @@ impl Client {
     ) -> Result<ReadAttributeSetResponse, ClientError> {
         let context = Some(RequestContext { procedure_code, ..self.context() });
         let request = ReadAttributeSetRequest { context, key: Some(key), options: Some(options), receipt };
-        let send = send!(self, DataAccessClient.read_attribute_set);
-        self.call(|target| &target.channel, Kind::Read, request, send).await
+        let method = method!(data_access::ReadAttributeSet);
+        self.unary(method, |target| &target.channel, Kind::Read, request).await
     }
 }

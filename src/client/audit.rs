@@ -13,7 +13,7 @@ use super::retry::Kind;
 use super::{Client, ClientError};
 
 calls! {
-    registry::audit_client::AuditClient;
+    registry::audit;
 
     /// Returns one page of the accesses to a person, newest first, continuing from the page token `page`. Only central nodes
     /// serve this call.
@@ -26,7 +26,7 @@ calls! {
         page: bytes::Bytes,
         options: ReadOptions
     ) -> AccessHistoryResponse =
-        access_history(AccessHistoryRequest { key: Some(key), limit, page, options: Some(options) });
+        AccessHistory(AccessHistoryRequest { key: Some(key), limit, page, options: Some(options) });
 
     /// Returns one page of the accesses to a person on whose behalf the agency asks, newest first, continuing from the page token
     /// `page`.
@@ -34,28 +34,28 @@ calls! {
     /// # Errors
     /// `OPERATION_NOT_PERMITTED`; as [`Client::access_history`].
     read disclose_accesses(key: PersonKey, limit: u32, page: bytes::Bytes) -> DiscloseAccessesResponse =
-        disclose_accesses(DiscloseAccessesRequest { key: Some(key), limit, page });
+        DiscloseAccesses(DiscloseAccessesRequest { key: Some(key), limit, page });
 
     /// Returns one page of the accesses that match a query, newest first. The client fills in the request's context.
     ///
     /// # Errors
     /// As [`Client::access_history`].
     audit query_accesses(request: QueryAccessesRequest) -> QueryAccessesResponse =
-        query(QueryAccessesRequest { ..request });
+        Query(QueryAccessesRequest { ..request });
 
     /// Returns the latest checkpoint of a node's audit log. A `node_id` of 0 means the responding node.
     ///
     /// # Errors
     /// `ACCESS_UNKNOWN` if the log has no checkpoint.
     audit checkpoint(node_id: u64) -> Checkpoint =
-        get_checkpoint(GetCheckpointRequest { node_id }).map(|answer| answer.checkpoint.unwrap_or_default());
+        GetCheckpoint(GetCheckpointRequest { node_id }).map(|answer| answer.checkpoint.unwrap_or_default());
 
     /// Returns a record of a node's audit log with its inclusion proof. The caller must verify the proof.
     ///
     /// # Errors
     /// `ACCESS_UNKNOWN` if the responding node does not have the record, or no checkpoint covers it yet.
     audit prove_inclusion(node_id: u64, position: u64) -> ProveInclusionResponse =
-        prove_inclusion(ProveInclusionRequest { node_id, position });
+        ProveInclusion(ProveInclusionRequest { node_id, position });
 
     /// Returns a consistency proof that a node's audit log extends its first `earlier_size` records. The caller must verify the
     /// proof.
@@ -63,7 +63,7 @@ calls! {
     /// # Errors
     /// As [`Client::prove_inclusion`].
     audit prove_consistency(node_id: u64, earlier_size: u64) -> ProveConsistencyResponse =
-        prove_consistency(ProveConsistencyRequest { node_id, earlier_size });
+        ProveConsistency(ProveConsistencyRequest { node_id, earlier_size });
 }
 
 impl Client {

@@ -5,7 +5,6 @@
 //! [`Client::status`] to find out whether the change took effect. [`Client::init`] and [`Client::add_node`] are idempotent, so
 //! you can simply call them again.
 
-use dancu_proto::cluster::cluster_admin_client::ClusterAdminClient;
 use dancu_proto::cluster::{
     DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, ReadDiagnosticsRequest,
     ReadDiagnosticsResponse, ReadRecoveryResponse, RemoveNodeRequest, RemoveNodeResponse,
@@ -16,26 +15,26 @@ use super::retry::Kind;
 use super::{Client, ClientError};
 
 calls! {
-    cluster::cluster_admin_client::ClusterAdminClient;
+    cluster::cluster_admin;
 
     /// Forms a cluster of waiting nodes, given by their peer addresses. Returns the existing cluster if they are its voters.
     ///
     /// # Errors
     /// `CLUSTER_STATE` when a cluster exists and has other voters; an unknown outcome when the response was lost.
-    operate init(peer_addresses: Vec<String>) -> InitResponse = init(InitRequest { peer_addresses });
+    operate init(peer_addresses: Vec<String>) -> InitResponse = Init(InitRequest { peer_addresses });
 
     /// Adds a waiting node to the cluster as a learner. Returns the member if the node has already been added.
     ///
     /// # Errors
     /// `CLUSTER_STATE` when it is in another cluster, was removed, or its name is taken; an unknown outcome when the response was lost.
     operate add_node(peer_address: String) -> Member =
-        add_node(AddNodeRequest { peer_address }).map(|answer| answer.member.unwrap_or_default());
+        AddNode(AddNodeRequest { peer_address }).map(|answer| answer.member.unwrap_or_default());
 
     /// Makes a central learner a voter.
     ///
     /// # Errors
     /// `CLUSTER_STATE` when it is provincial or too far behind; an unknown outcome when the response was lost.
-    operate promote(node_id: u64) -> () = promote(PromoteRequest { node_id }).map(drop);
+    operate promote(node_id: u64) -> () = Promote(PromoteRequest { node_id }).map(drop);
 
     /// Removes a node from the cluster permanently, once the voters have copied its audit records.
     ///
@@ -43,65 +42,65 @@ calls! {
     /// `CLUSTER_STATE` when the remaining voters would have no quorum, or audit records would be lost; an unknown outcome when the
     /// response was lost.
     operate remove_node(node_id: u64) -> () =
-        remove_node(RemoveNodeRequest { node_id, force: false, poll: false }).map(drop);
+        RemoveNode(RemoveNodeRequest { node_id, force: false, poll: false }).map(drop);
 
     /// Like [`Client::remove_node`], with all options. Returns what became of the node's audit records.
     ///
     /// # Errors
     /// As [`Client::remove_node`].
     operate remove_node_with(request: RemoveNodeRequest) -> RemoveNodeResponse =
-        remove_node(RemoveNodeRequest { ..request });
+        RemoveNode(RemoveNodeRequest { ..request });
 
     /// Changes the peer address of a member, which must already be running at the new address.
     ///
     /// # Errors
     /// `CLUSTER_STATE` when the member does not respond there; an unknown outcome when the response was lost.
     operate move_node(node_id: u64, peer_address: String) -> Member =
-        move_node(MoveNodeRequest { node_id, peer_address }).map(|answer| answer.member.unwrap_or_default());
+        MoveNode(MoveNodeRequest { node_id, peer_address }).map(|answer| answer.member.unwrap_or_default());
 
     /// Transfers leadership to the given voter, or to any voter if `node_id` is 0. Returns the new leader's id.
     ///
     /// # Errors
     /// `CLUSTER_STATE` when that voter is too far behind; an unknown outcome when the response was lost.
     operate transfer_leadership(node_id: u64) -> u64 =
-        transfer_leadership(TransferLeadershipRequest { node_id }).map(|answer| answer.leader_id);
+        TransferLeadership(TransferLeadershipRequest { node_id }).map(|answer| answer.leader_id);
 
     /// Returns the status of the responding node and, unless `local_only` is set, of all other nodes.
     ///
     /// # Errors
     /// Only when no endpoint responds within the deadline.
-    inspect status(local_only: bool) -> StatusResponse = status(StatusRequest { local_only });
+    inspect status(local_only: bool) -> StatusResponse = Status(StatusRequest { local_only });
 
     /// Builds a snapshot on the responding node; returns the index of its last entry.
     ///
     /// # Errors
     /// `NODE_FAULT` when its disk failed; an unknown outcome when the response was lost.
     operate trigger_snapshot() -> u64 =
-        trigger_snapshot(TriggerSnapshotRequest {}).map(|answer| answer.snapshot_index);
+        TriggerSnapshot(TriggerSnapshotRequest {}).map(|answer| answer.snapshot_index);
 
     /// Makes the responding node sign receipts with a new key.
     ///
     /// # Errors
     /// `CLUSTER_STATE` if it signs no receipts; an unknown outcome if the response was lost.
-    operate rotate_receipt_key() -> RotateReceiptKeyResponse = rotate_receipt_key(RotateReceiptKeyRequest {});
+    operate rotate_receipt_key() -> RotateReceiptKeyResponse = RotateReceiptKey(RotateReceiptKeyRequest {});
 
     /// Raises the cluster version to the highest that all nodes support, and returns it.
     ///
     /// # Errors
     /// `CLUSTER_STATE`, listing the nodes that prevent it; an unknown outcome when the response was lost.
-    operate raise_level() -> u32 = raise_level(RaiseLevelRequest {}).map(|answer| answer.level);
+    operate raise_level() -> u32 = RaiseLevel(RaiseLevelRequest {}).map(|answer| answer.level);
 
     /// Pins the cluster version until [`Client::raise_level`] is called.
     ///
     /// # Errors
     /// `NODE_FAULT` if the responding node cannot store it; an unknown outcome when the response was lost.
-    operate hold_level() -> HoldLevelResponse = hold_level(HoldLevelRequest {});
+    operate hold_level() -> HoldLevelResponse = HoldLevel(HoldLevelRequest {});
 
     /// Describes the recovery or restore by which this cluster took over the registry of an earlier cluster.
     ///
     /// # Errors
     /// Only when no endpoint responds within the deadline.
-    inspect recovery() -> ReadRecoveryResponse = read_recovery(ReadRecoveryRequest {});
+    inspect recovery() -> ReadRecoveryResponse = ReadRecovery(ReadRecoveryRequest {});
 
     /// Opens the cluster to agencies after a recovery or a restore. Returns whether it was closed to them before this call.
     ///
@@ -109,7 +108,7 @@ calls! {
     /// `CLUSTER_STATE` if the cluster was neither recovered nor restored.
     // Confirmation is idempotent, so the call is retried like a read.
     inspect confirm_recovery() -> bool =
-        confirm_recovery(ConfirmRecoveryRequest {}).map(|answer| answer.changed);
+        ConfirmRecovery(ConfirmRecoveryRequest {}).map(|answer| answer.changed);
 }
 
 impl Client {
@@ -120,8 +119,8 @@ impl Client {
     /// `DEADLINE` when the node does not reach the revision in time.
     pub async fn digest(&self, at_least_revision: u64) -> Result<DigestResponse, ClientError> {
         let request = DigestRequest { at_least_revision };
-        let send = send!(self, ClusterAdminClient.digest);
-        self.call(|target| &target.operators, Kind::LongRead, request, send).await
+        let method = method!(cluster_admin::Digest);
+        self.unary(method, |target| &target.operators, Kind::LongRead, request).await
     }
 
     /// Returns the responding node's part of a support bundle, which may be a few MiB large.
@@ -129,8 +128,8 @@ impl Client {
     /// # Errors
     /// When no endpoint responds within the deadline; `UNIMPLEMENTED` from a node of release 0.3.0 or earlier.
     pub async fn diagnostics(&self) -> Result<ReadDiagnosticsResponse, ClientError> {
-        let send = send!(self, ClusterAdminClient.read_diagnostics);
-        self.call(|target| &target.operators, Kind::LongRead, ReadDiagnosticsRequest {}, send).await
+        let method = method!(cluster_admin::ReadDiagnostics);
+        self.unary(method, |target| &target.operators, Kind::LongRead, ReadDiagnosticsRequest {}).await
     }
 
     /// Adds the client addresses of all members, as reported by any node, to the endpoints, so that calls keep working if the

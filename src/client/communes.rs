@@ -10,14 +10,14 @@ use super::{Client, ClientError};
 
 calls! {
     /// Change requests. They need cluster version 5.
-    registry::change_requests_client::ChangeRequestsClient;
+    registry::change_requests;
 
     /// Reports that fields of a record are suspected to be wrong.
     ///
     /// # Errors
     /// `OPERATION_NOT_PERMITTED`, `PERSON_NOT_FOUND`, `CHANGE_REQUEST_LIMIT`, or an unknown outcome.
     write report_error(key: PersonKey, fields: &[PersonField], evidence: String) -> ChangeRequestResponse =
-        submit_change_request(SubmitChangeRequestRequest {
+        SubmitChangeRequest(SubmitChangeRequestRequest {
             key: Some(key), fields: fields.iter().map(|field| i32::from(*field)).collect(), evidence, write: None
         });
 
@@ -26,36 +26,36 @@ calls! {
     /// # Errors
     /// The error that the write would return now, `CHANGE_REQUEST_LIMIT`, or an unknown outcome.
     write propose_write(write: Write, evidence: String) -> ChangeRequestResponse =
-        submit_change_request(SubmitChangeRequestRequest { write: Some(write), evidence, ..Default::default() });
+        SubmitChangeRequest(SubmitChangeRequestRequest { write: Some(write), evidence, ..Default::default() });
 
     /// Takes the next step of a request. The step's own context is ignored.
     ///
     /// # Errors
     /// `CHANGE_REQUEST_UNKNOWN`, `CHANGE_REQUEST_STATE`, the errors of its write, or an unknown outcome.
     write decide_change_request(step: DecideChangeRequestRequest) -> ChangeRequestResponse =
-        decide_change_request(DecideChangeRequestRequest { ..step });
+        DecideChangeRequest(DecideChangeRequestRequest { ..step });
 
     /// Reads a request.
     ///
     /// # Errors
     /// `CHANGE_REQUEST_UNKNOWN`; when no endpoint responds within the deadline.
-    read change_request(id: String) -> ChangeRequestResponse = get_change_request(GetChangeRequestRequest { id });
+    read change_request(id: String) -> ChangeRequestResponse = GetChangeRequest(GetChangeRequestRequest { id });
 
     /// Lists one page of the open requests that the agency reviews, or of those that it has `submitted`.
     ///
     /// # Errors
     /// `OPERATION_NOT_PERMITTED`; when no endpoint responds within the deadline.
     read list_change_requests(submitted: bool, after: String, limit: u32) -> ListChangeRequestsResponse =
-        list_change_requests(ListChangeRequestsRequest { submitted, after, limit });
+        ListChangeRequests(ListChangeRequestsRequest { submitted, after, limit });
 }
 
 calls! {
-    registry::residents_client::ResidentsClient;
+    registry::residents;
 
     /// Lists one page of a commune's residents. The client fills in the request's context.
     ///
     /// # Errors
     /// `OPERATION_NOT_PERMITTED`, `FIELD_INVALID`, `CLUSTER_STATE`; when no endpoint responds within the deadline.
     read list_residents(page: ListResidentsRequest) -> ListResidentsResponse =
-        list_residents(ListResidentsRequest { ..page });
+        ListResidents(ListResidentsRequest { ..page });
 }

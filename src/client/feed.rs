@@ -32,27 +32,27 @@ impl Client {
 }
 
 calls! {
-    registry::change_feed_client::ChangeFeedClient;
+    registry::change_feed;
 
     /// Creates a feed, or replaces the feed with the same name.
     ///
     /// # Errors
     /// `FIELD_INVALID`; an authorization error if the agency's permissions do not cover the feed; `CLUSTER_STATE` while the
     /// cluster is being upgraded.
-    put put_feed(feed: Feed) -> PutPolicyResponse = put_feed(PutFeedRequest { feed: Some(feed) });
+    put put_feed(feed: Feed) -> PutPolicyResponse = PutFeed(PutFeedRequest { feed: Some(feed) });
 
     /// Deletes a feed. Deleting a missing one succeeds.
     ///
     /// # Errors
     /// As [`Client::put_feed`].
     put delete_feed(name: &str) -> PutPolicyResponse =
-        delete_feed(DeleteFeedRequest { name: name.to_owned() });
+        DeleteFeed(DeleteFeedRequest { name: name.to_owned() });
 
     /// Lists all feeds, with the consumers that are connected to the responding node.
     ///
     /// # Errors
     /// When no endpoint responds within the deadline.
-    inspect list_feeds() -> ListFeedsResponse = list_feeds(ListFeedsRequest {});
+    inspect list_feeds() -> ListFeedsResponse = ListFeeds(ListFeedsRequest {});
 }
 
 impl FeedSession {

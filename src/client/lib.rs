@@ -35,7 +35,16 @@
 // suffice.
 #![warn(missing_docs)]
 
-/// Builds the closure that sends one attempt: it creates a gRPC stub on the given channel and calls the method.
+/// Names a method for [`Client::unary`].
+macro_rules! method {
+    ($service:ident::$method:ident) => {{
+        static METHOD: crate::unary::Method<dancu_proto::unary::$service::$method> =
+            crate::unary::Method::NEW;
+        &METHOD
+    }};
+}
+
+/// Builds the closure that opens a stream: it creates a gRPC stub on the given channel and calls the method.
 macro_rules! send {
     ($self:ident, $($stub:ident)::+ . $method:ident) => {{
         let limit = $self.options.max_message_bytes;
@@ -62,7 +71,7 @@ macro_rules! send {
 macro_rules! calls {
     (
         $(#[$about:meta])*
-        $package:ident::$module:ident::$stub:ident;
+        $package:ident::$service:ident;
         $(
             $(#[$doc:meta])*
             $kind:ident $name:ident($($argument:ident: $type:ty),*) -> $answer:ty =
@@ -73,7 +82,7 @@ macro_rules! calls {
         impl Client {$(
             function! {
                 $kind $(#[$doc])* $name($($argument: $type),*) -> $answer =
-                    dancu_proto::$package::$module::$stub.$method,
+                    $service::$method,
                     dancu_proto::$package::$request { $($field)* } $(.$adapter($part))?
             }
         )*}
@@ -92,7 +101,7 @@ macro_rules! function {
     (
         [$($given:ident)?] [$($made:ident)?] $connection:ident $kind:ident;
         $(#[$doc:meta])* $name:ident($($argument:ident: $type:ty),*) -> $answer:ty =
-            $($stub:ident)::+ . $method:ident, $($request:ident)::+ { $($field:tt)* } $(.$adapter:ident($part:expr))?
+            $service:ident::$method:ident, $($request:ident)::+ { $($field:tt)* } $(.$adapter:ident($part:expr))?
     ) => {
         $(#[$doc])*
         pub async fn $name(
@@ -105,8 +114,8 @@ macro_rules! function {
                 $(context: Some(self.$made()),)?
                 $($field)*
             };
-            let send = send!(self, $($stub)::+ . $method);
-            self.call(|target| &target.$connection, Kind::$kind, request, send).await$(.$adapter($part))?
+            let method = method!($service::$method);
+            self.unary(method, |target| &target.$connection, Kind::$kind, request).await$(.$adapter($part))?
         }
     };
 }
@@ -133,6 +142,7 @@ mod statistics;
 #[cfg(test)]
 mod tests;
 mod uin;
+mod unary;
 mod units;
 mod verification;
 mod verify_stream;

@@ -13,14 +13,14 @@ use super::{Client, ClientError};
 calls! {
     /// Writes. [`Client::context`] creates the context for a new write. To retry a write whose outcome is unknown, reuse its
     /// context.
-    registry::population_registry_client::PopulationRegistryClient;
+    registry::population_registry;
 
     /// Adds a person.
     ///
     /// # Errors
     /// `IDENTIFIER_TAKEN`, any reason of `INVALID_ARGUMENT`, or an unknown outcome.
     write create(create: CreatePerson) -> WriteResponse =
-        create_person(CreatePersonRequest { create: Some(create) });
+        CreatePerson(CreatePersonRequest { create: Some(create) });
 
     /// Replaces a whole record.
     ///
@@ -28,14 +28,14 @@ calls! {
     /// `PERSON_NOT_FOUND`, `REVISION_CONFLICT` (see [`ClientError::current_record_revision`]), `IDENTIFIER_TAKEN`,
     /// `AMBIGUOUS_KEY`, any reason of `INVALID_ARGUMENT`, or an unknown outcome.
     write update(update: UpdatePerson) -> WriteResponse =
-        update_person(UpdatePersonRequest { update: Some(update) });
+        UpdatePerson(UpdatePersonRequest { update: Some(update) });
 
     /// Replaces the fields in the mask.
     ///
     /// # Errors
     /// As [`Client::update`], and `FIELD_MASK_INVALID`.
     write patch(patch: PatchPerson) -> WriteResponse =
-        patch_person(PatchPersonRequest { patch: Some(patch) });
+        PatchPerson(PatchPersonRequest { patch: Some(patch) });
 
     /// Applies a life event atomically to all people concerned.
     ///
@@ -43,7 +43,7 @@ calls! {
     /// `EVENT_CONFLICT` if it contradicts the registry, `PERSON_INACTIVE`, `PERSON_NOT_FOUND`, `AMBIGUOUS_KEY`,
     /// `IDENTIFIER_TAKEN`, `ID_SPACE_EXHAUSTED`, any reason of `INVALID_ARGUMENT`, or an unknown outcome.
     write commit_event(event: Event) -> WriteResponse =
-        commit_event(CommitEventRequest { event: Some(event) });
+        CommitEvent(CommitEventRequest { event: Some(event) });
 
     /// Deactivates or reactivates a record.
     ///
@@ -51,7 +51,7 @@ calls! {
     /// `PERSON_NOT_FOUND`, `PERSON_INACTIVE` for a record that was merged, any reason of `INVALID_ARGUMENT`, or an
     /// unknown outcome.
     write set_status(key: PersonKey, status: PersonStatus) -> WriteResponse =
-        set_person_status(SetPersonStatusRequest {
+        SetPersonStatus(SetPersonStatusRequest {
             set: Some(SetPersonStatus { key: Some(key), status: status.into() }),
         });
 
@@ -60,7 +60,7 @@ calls! {
     /// # Errors
     /// `PERSON_NOT_FOUND`, `CLUSTER_STATE` below cluster version 4, any reason of `INVALID_ARGUMENT`, or an unknown outcome.
     write set_protection(set: SetProtection) -> WriteResponse =
-        set_protection(SetProtectionRequest { set: Some(set) });
+        SetProtection(SetProtectionRequest { set: Some(set) });
 
     /// Merges a duplicate into another record.
     ///
@@ -68,7 +68,7 @@ calls! {
     /// `PERSON_NOT_FOUND`, `PERSON_INACTIVE`, `EVENT_CONFLICT` when both have a spouse, any reason of
     /// `INVALID_ARGUMENT`, or an unknown outcome.
     write merge(survivor: PersonKey, duplicate: PersonKey) -> WriteResponse =
-        merge_persons(MergePersonsRequest {
+        MergePersons(MergePersonsRequest {
             merge: Some(MergePersons { survivor: Some(survivor), duplicate: Some(duplicate) }),
         });
 
@@ -78,7 +78,7 @@ calls! {
     /// # Errors
     /// With all-or-nothing atomicity, the reason of the rejected write. Any reason of `INVALID_ARGUMENT`, or an unknown outcome.
     write commit_batch(writes: Vec<Write>, atomicity: Atomicity) -> CommitBatchResponse =
-        commit_batch(CommitBatchRequest { writes, atomicity: atomicity.into() });
+        CommitBatch(CommitBatchRequest { writes, atomicity: atomicity.into() });
 
     /// Applies the registry's rules to a write without making it. The write itself needs a new context.
     ///
@@ -86,19 +86,19 @@ calls! {
     /// The error that the write would return now, or `CLUSTER_STATE` below cluster version 4. Nothing is written, even if the
     /// outcome is unknown.
     write check_write(write: Write) -> CheckWriteResponse =
-        check_write(CheckWriteRequest { write: Some(write), preview: false });
+        CheckWrite(CheckWriteRequest { write: Some(write), preview: false });
 
     /// Like [`Client::check_write`], but also returns the records before and after the write, if the agency may read them.
     ///
     /// # Errors
     /// As [`Client::check_write`].
     write preview_write(write: Write) -> CheckWriteResponse =
-        check_write(CheckWriteRequest { write: Some(write), preview: true });
+        CheckWrite(CheckWriteRequest { write: Some(write), preview: true });
 }
 
 calls! {
     /// Reads. With `ReadOptions::default()` they are linearizable.
-    registry::population_registry_client::PopulationRegistryClient;
+    registry::population_registry;
 
     /// Reads one person.
     ///
@@ -106,14 +106,14 @@ calls! {
     /// `PERSON_NOT_FOUND`, `AMBIGUOUS_KEY`, `REVISION_FUTURE`, `REVISION_COMPACTED`, any reason of
     /// `INVALID_ARGUMENT`, or no response within the deadline.
     read read(key: PersonKey, options: ReadOptions) -> ReadPersonResponse =
-        read_person(ReadPersonRequest { key: Some(key), options: Some(options) });
+        ReadPerson(ReadPersonRequest { key: Some(key), options: Some(options) });
 
     /// Reads 1 to 1,000 people at one revision, in the order of the keys.
     ///
     /// # Errors
     /// As [`Client::read`]; people that do not exist are results, not errors.
     read batch_read(keys: Vec<PersonKey>, options: ReadOptions) -> BatchReadPersonsResponse =
-        batch_read_persons(BatchReadPersonsRequest { keys, options: Some(options) });
+        BatchReadPersons(BatchReadPersonsRequest { keys, options: Some(options) });
 
     /// Lists versions of one person, newest first: at most `limit` (0 means 100), only those older than
     /// `before_revision` unless that is 0.
@@ -126,7 +126,7 @@ calls! {
         limit: u32,
         before_revision: u64
     ) -> ReadPersonHistoryResponse =
-        read_person_history(ReadPersonHistoryRequest {
+        ReadPersonHistory(ReadPersonHistoryRequest {
             key: Some(key),
             options: Some(options),
             limit,
@@ -140,5 +140,5 @@ calls! {
     /// # Errors
     /// As [`Client::read`], and `FIELD_INVALID` for a page token from a different search.
     read find(request: FindPersonsRequest) -> FindPersonsResponse =
-        find_persons(FindPersonsRequest { ..request });
+        FindPersons(FindPersonsRequest { ..request });
 }

@@ -12,65 +12,65 @@ use super::retry::Kind;
 use super::{Client, ClientError};
 
 calls! {
-    registry::policy_client::PolicyClient;
+    registry::policy;
 
     /// Adds an agency, or changes its permissions.
     ///
     /// # Errors
     /// `FIELD_INVALID` with the invalid field; `METHOD_NOT_PERMITTED` without an administrator's certificate.
     put put_agency(agency: Agency) -> PutPolicyResponse =
-        put_agency(PutAgencyRequest { agency: Some(agency) });
+        PutAgency(PutAgencyRequest { agency: Some(agency) });
 
     /// Creates or replaces a procedure.
     ///
     /// # Errors
     /// As [`Client::put_agency`].
     put put_procedure(procedure: Procedure) -> PutPolicyResponse =
-        put_procedure(PutProcedureRequest { procedure: Some(procedure) });
+        PutProcedure(PutProcedureRequest { procedure: Some(procedure) });
 
     /// Creates or replaces a policy.
     ///
     /// # Errors
     /// As [`Client::put_agency`].
     put put_policy(policy: AccessPolicy) -> PutPolicyResponse =
-        put_policy(PutPolicyRequest { policy: Some(policy) });
+        PutPolicy(PutPolicyRequest { policy: Some(policy) });
 
     /// Writes and deletes several items atomically.
     ///
     /// # Errors
     /// As [`Client::put_agency`]; `CLUSTER_STATE` while the cluster is being upgraded.
     put apply_policies(request: ApplyPoliciesRequest) -> PutPolicyResponse =
-        apply_policies(ApplyPoliciesRequest { ..request });
+        ApplyPolicies(ApplyPoliciesRequest { ..request });
 
     /// Suspends an agency, or ends its suspension.
     ///
     /// # Errors
     /// As [`Client::put_agency`].
     put suspend_agency(request: SuspendAgencyRequest) -> PutPolicyResponse =
-        suspend_agency(SuspendAgencyRequest { ..request });
+        SuspendAgency(SuspendAgencyRequest { ..request });
 
     /// Resets an agency's failed verification attempts for one person, or those of a period for all people.
     ///
     /// # Errors
     /// As [`Client::put_agency`]; `CLUSTER_STATE` while the cluster is being upgraded.
     put lift_guesses(request: LiftGuessesRequest) -> PutPolicyResponse =
-        lift_guesses(LiftGuessesRequest { ..request });
+        LiftGuesses(LiftGuessesRequest { ..request });
 
     /// Reads all agencies, procedures and policies.
     ///
     /// # Errors
     /// `METHOD_NOT_PERMITTED` without an operator's certificate; when no endpoint responds within the deadline.
-    inspect read_policies() -> ReadPoliciesResponse = read_policies(ReadPoliciesRequest {});
+    inspect read_policies() -> ReadPoliciesResponse = ReadPolicies(ReadPoliciesRequest {});
 
     /// Explains whether a call by this client's own agency would be authorized.
     ///
     /// # Errors
     /// `AGENCY_MISMATCH` when the context specifies another agency; when no endpoint responds within the deadline.
-    ask explain(request: ExplainRequest) -> ExplainResponse = explain(ExplainRequest { ..request });
+    ask explain(request: ExplainRequest) -> ExplainResponse = Explain(ExplainRequest { ..request });
 
     /// Like [`Client::explain`], for any agency specified in the context. Only for operators.
     ///
     /// # Errors
     /// When no endpoint responds within the deadline.
-    inspect explain_of(request: ExplainRequest) -> ExplainResponse = explain(ExplainRequest { ..request });
+    inspect explain_of(request: ExplainRequest) -> ExplainResponse = Explain(ExplainRequest { ..request });
 }

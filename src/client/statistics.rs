@@ -1,16 +1,14 @@
 //! Statistics calls, which agencies, operators and auditors may all make.
 
 use dancu_messages::api;
-use dancu_proto::registry::statistics_client::StatisticsClient;
 use dancu_proto::registry::{
     CountEventsRequest, CountEventsResponse, CountPopulationRequest, CountPopulationResponse, ErrorReason,
     RequestContext,
 };
 use tonic::Code;
-use tonic::transport::Channel;
 
-use super::endpoints::Target;
 use super::retry::Kind;
+use super::unary::Route;
 use super::{Client, ClientError};
 
 impl Client {
@@ -24,8 +22,8 @@ impl Client {
         request: CountPopulationRequest,
     ) -> Result<CountPopulationResponse, ClientError> {
         let request = CountPopulationRequest { context: Some(self.statistics_context()), ..request };
-        let send = send!(self, StatisticsClient.count_population);
-        self.call(|target| self.statistics_channel(target), Kind::Read, request, send).await
+        let method = method!(statistics::CountPopulation);
+        self.unary(method, self.statistics_route(), Kind::Read, request).await
     }
 
     /// Counts events; like [`Client::count_population`].
@@ -37,10 +35,10 @@ impl Client {
         request: CountEventsRequest,
     ) -> Result<CountEventsResponse, ClientError> {
         let request = CountEventsRequest { context: Some(self.statistics_context()), ..request };
-        let send = send!(self, StatisticsClient.count_events);
+        let method = method!(statistics::CountEvents);
         let has_as_of = request.as_of.is_some();
         let answer: CountEventsResponse =
-            self.call(|target| self.statistics_channel(target), Kind::Read, request, send).await?;
+            self.unary(method, self.statistics_route(), Kind::Read, request).await?;
         if has_as_of && answer.registered_before_ms == 0 {
             let message = api::COUNT_NODE_OUTDATED.into();
             return Err(ClientError::local(ErrorReason::ClusterState, Code::FailedPrecondition, message));
@@ -59,12 +57,12 @@ impl Client {
     }
 
     /// The agency's channel or, if the client has no agency certificate, the operator's or auditor's.
-    fn statistics_channel<'t>(&self, target: &'t Target) -> &'t Channel {
+    fn statistics_route(&self) -> Route {
         let certificates = &self.options.certificates;
         match (&certificates.agency, &certificates.operator, &certificates.auditor) {
-            (None, Some(_), _) => &target.operators,
-            (None, None, Some(_)) => &target.auditors,
-            _ => &target.channel,
+            (None, Some(_), _) => |target| &target.operators,
+            (None, None, Some(_)) => |target| &target.auditors,
+            _ => |target| &target.channel,
         }
     }
 }

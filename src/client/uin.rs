@@ -9,7 +9,7 @@ use super::retry::Kind;
 use super::{Client, ClientError};
 
 calls! {
-    registry::uin_management_client::UinManagementClient;
+    registry::uin_management;
 
     /// Generates a personal id for a person who has none; the response contains it. `place_code` is the code of the place
     /// of birth registration, 3 digits.
@@ -18,14 +18,14 @@ calls! {
     /// `EVENT_CONFLICT` if the person has one, `ID_SPACE_EXHAUSTED`, `PERSON_INACTIVE`, `PERSON_NOT_FOUND`, any reason
     /// of `INVALID_ARGUMENT`, or an unknown outcome.
     write generate_uin(key: PersonKey, place_code: String) -> WriteResponse =
-        generate_uin(GenerateUinRequest { assign: Some(assign(key, place_code, false)) });
+        GenerateUin(GenerateUinRequest { assign: Some(assign(key, place_code, false)) });
 
     /// Cancels a person's active id, if there is one, and generates a new one; the response contains it.
     ///
     /// # Errors
     /// As [`Client::generate_uin`].
     write reissue_uin(key: PersonKey, place_code: String) -> WriteResponse =
-        reissue_uin(ReissueUinRequest { assign: Some(assign(key, place_code, true)) });
+        ReissueUin(ReissueUinRequest { assign: Some(assign(key, place_code, true)) });
 
     /// Cancels an active id. Lookups by the canceled id still find the person.
     ///
@@ -33,7 +33,7 @@ calls! {
     /// `ID_CANCELLED` when it was canceled before, `PERSON_NOT_FOUND`, any reason of `INVALID_ARGUMENT`, or an unknown
     /// outcome.
     write cancel_uin(personal_id: String) -> WriteResponse =
-        cancel_uin(CancelUinRequest { cancel: Some(CancelPersonalId { personal_id }) });
+        CancelUin(CancelUinRequest { cancel: Some(CancelPersonalId { personal_id }) });
 
     /// Checks the structure of a number without reading the registry. An invalid structure is reported in the response, never as
     /// an error.
@@ -41,7 +41,7 @@ calls! {
     /// # Errors
     /// Any reason of `INVALID_ARGUMENT` for the other arguments, or no response within the deadline.
     ask check_uin(request: CheckUinStructureRequest) -> CheckUinStructureResponse =
-        check_uin_structure(CheckUinStructureRequest { ..request });
+        CheckUinStructure(CheckUinStructureRequest { ..request });
 }
 
 fn assign(key: PersonKey, place_code: String, replace: bool) -> AssignPersonalId {

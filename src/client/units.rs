@@ -7,7 +7,7 @@ use super::retry::Kind;
 use super::{Client, ClientError};
 
 calls! {
-    registry::admin_units_client::AdminUnitsClient;
+    registry::admin_units;
 
     /// Looks up a unit of an edition by its code.
     ///
@@ -15,7 +15,7 @@ calls! {
     /// `UNIT_UNKNOWN` when the edition has no such code, `FIELD_INVALID` for an unspecified edition, or no response within
     /// the deadline.
     ask unit(code: String, edition: UnitEdition) -> GetUnitResponse =
-        get_unit(GetUnitRequest { code, edition: edition.into(), name: String::new() });
+        GetUnit(GetUnitRequest { code, edition: edition.into(), name: String::new() });
 
     /// Looks up a unit by its name as people write it, or by a full address. If several units have the name, the response lists
     /// them. If no edition is specified, current units take precedence.
@@ -23,12 +23,12 @@ calls! {
     /// # Errors
     /// `UNIT_UNKNOWN` when no unit has the name, `TOO_LARGE`, or no response within the deadline.
     ask unit_named(name: String, edition: UnitEdition) -> GetUnitResponse =
-        get_unit(GetUnitRequest { code: String::new(), edition: edition.into(), name });
+        GetUnit(GetUnitRequest { code: String::new(), edition: edition.into(), name });
 
     /// Returns the units of edition `to` that overlap a unit.
     ///
     /// # Errors
     /// As [`Client::unit`].
     ask convert_unit(code: String, edition: UnitEdition, to: UnitEdition) -> ConvertUnitResponse =
-        convert_unit(ConvertUnitRequest { code, edition: edition.into(), to: to.into() });
+        ConvertUnit(ConvertUnitRequest { code, edition: edition.into(), to: to.into() });
 }

@@ -2,7 +2,6 @@
 //! documents and households. A mismatch is reported in the response, never as an error.
 
 use dancu_messages::api;
-use dancu_proto::registry::verification_client::VerificationClient;
 use dancu_proto::registry::{
     BatchVerifyResponse, CredentialVerdict, ErrorReason, ReadOptions, ResolveIdentifierResponse, Standing,
     Subject, VerifyCredentialRequest, VerifyCredentialResponse, VerifyHouseholdRequest,
@@ -19,21 +18,21 @@ use super::retry::Kind;
 use super::{Client, ClientError, receipt};
 
 calls! {
-    registry::verification_client::VerificationClient;
+    registry::verification;
 
     /// Checks claims about one person. A mismatch is a verdict, never an error.
     ///
     /// # Errors
     /// As [`Client::read`].
     read verify(subject: Subject, options: ReadOptions) -> VerifyResponse =
-        verify(VerifyRequest { subject: Some(subject), options: Some(options), receipt: false });
+        Verify(VerifyRequest { subject: Some(subject), options: Some(options), receipt: false });
 
     /// Like [`Client::verify`], and also returns a signed receipt for the result.
     ///
     /// # Errors
     /// As [`Client::read`]; `RECEIPT_UNAVAILABLE` if the node cannot sign a receipt or returns none.
     read verify_with_receipt(subject: Subject, options: ReadOptions) -> VerifyResponse =
-        verify(VerifyRequest { subject: Some(subject), options: Some(options), receipt: true })
+        Verify(VerifyRequest { subject: Some(subject), options: Some(options), receipt: true })
         .and_then(|response| receipt::require(response.receipt.as_ref()).map(|()| response));
 
     /// Verifies a receipt: a JWS alone, or with disclosures as "JWS~DISCLOSURE~".
@@ -41,14 +40,14 @@ calls! {
     /// # Errors
     /// If no node responds. A string that is not a receipt is reported in the response, not as an error.
     ask verify_receipt(receipt: String) -> VerifyReceiptResponse =
-        verify_receipt(VerifyReceiptRequest { receipt });
+        VerifyReceipt(VerifyReceiptRequest { receipt });
 
     /// Checks claims about 1 to 1,000 people at one revision, in the order of the subjects.
     ///
     /// # Errors
     /// As [`Client::read`]; people that do not exist are results, not errors.
     read batch_verify(subjects: Vec<Subject>, options: ReadOptions) -> BatchVerifyResponse =
-        batch_verify(BatchVerifyRequest { subjects, options: Some(options) });
+        BatchVerify(BatchVerifyRequest { subjects, options: Some(options) });
 
     /// Returns whether a CMND number and a personal id belong to one person.
     ///
@@ -60,7 +59,7 @@ calls! {
         personal_id: String,
         options: ReadOptions
     ) -> VerifyIdentifierLinkResponse =
-        verify_identifier_link(VerifyIdentifierLinkRequest {
+        VerifyIdentifierLink(VerifyIdentifierLinkRequest {
             old_id_number,
             personal_id,
             options: Some(options),
@@ -76,7 +75,7 @@ calls! {
         personal_id: String,
         options: ReadOptions
     ) -> VerifyIdentifierLinkResponse =
-        verify_identifier_link(VerifyIdentifierLinkRequest {
+        VerifyIdentifierLink(VerifyIdentifierLinkRequest {
             old_id_number,
             personal_id,
             options: Some(options),
@@ -89,7 +88,7 @@ calls! {
     /// # Errors
     /// `PERSON_NOT_FOUND` if it was never assigned; as [`Client::read`].
     read resolve_identifier(personal_id: String, options: ReadOptions) -> ResolveIdentifierResponse =
-        resolve_identifier(ResolveIdentifierRequest { personal_id, options: Some(options) });
+        ResolveIdentifier(ResolveIdentifierRequest { personal_id, options: Some(options) });
 }
 
 impl Client {
@@ -105,8 +104,8 @@ impl Client {
     ) -> Result<VerifyCredentialResponse, ClientError> {
         let (wants_receipt, has_issue_date) = (request.receipt, request.issued_on.is_some());
         let request = VerifyCredentialRequest { context: Some(self.context()), ..request };
-        let send = send!(self, VerificationClient.verify_credential);
-        let response = self.call(|target| &target.channel, Kind::Read, request, send).await?;
+        let method = method!(verification::VerifyCredential);
+        let response = self.unary(method, |target| &target.channel, Kind::Read, request).await?;
         // A node that checks issue dates reports the standing with every verdict except UNKNOWN.
         let is_old_node =
             response.verdict() != CredentialVerdict::Unknown && response.standing() == Standing::Unspecified;
@@ -131,8 +130,8 @@ impl Client {
     ) -> Result<VerifyHouseholdResponse, ClientError> {
         let wants_receipt = request.receipt;
         let request = VerifyHouseholdRequest { context: Some(self.context()), ..request };
-        let send = send!(self, VerificationClient.verify_household);
-        let response = self.call(|target| &target.channel, Kind::Read, request, send).await?;
+        let method = method!(verification::VerifyHousehold);
+        let response = self.unary(method, |target| &target.channel, Kind::Read, request).await?;
         if wants_receipt {
             receipt::require(response.receipt.as_ref())?;
         }

@@ -93,6 +93,14 @@ pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/dancu.d
 /// The OpenAPI description of the public non-streaming methods.
 pub const OPENAPI: &str = include_str!(concat!(env!("OUT_DIR"), "/dancu.openapi.json"));
 
+/// A method with one request and one response. The module `unary` has a type for each.
+#[doc(hidden)]
+pub trait UnaryMethod {
+    const PATH: &str;
+    type Request: Message;
+    type Response: Message + Default;
+}
+
 include!(concat!(env!("OUT_DIR"), "/dancu.methods.rs"));
 
 // Redacting `Debug` implementations for messages that may contain personal data or secrets, which must not reach logs or errors.
@@ -108,7 +116,8 @@ pub struct Codec<T, U>(PhantomData<(T, U)>);
 
 /// An initial buffer size that fits most messages; larger ones reserve more. Responses on a stream are batched up to 32 KiB,
 /// which is tonic's default.
-fn small_buffer() -> BufferSettings {
+#[doc(hidden)]
+pub fn small_buffer() -> BufferSettings {
     BufferSettings::new(512, 32 << 10)
 }
 
