@@ -104,7 +104,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         config.type_attribute(format!(".dancu.{name}"), "#[derive(Eq, Hash)]");
     }
     tonic_prost_build::configure().codec_path("crate::Codec").compile_fds_with_config(descriptors, config)?;
-    Ok(())
+    Ok(services::add_default_bodies(&out)?)
 }
 
 /// The value of an option from [`OPTIONS`]; false if it is not set.

@@ -1,10 +1,40 @@
 //! The part of the build script that generates code for the gRPC services, in addition to tonic's.
 
 use std::fmt::{self, Write};
+use std::path::Path;
+use std::{fs, io};
 
 use protox::prost_reflect::{DescriptorPool, MethodDescriptor, ServiceDescriptor};
 
 use crate::{PUBLIC, rust_path, snake};
+
+/// The methods that were added to a released service, by package. A server need not implement them, so that existing mocks keep
+/// compiling. That does not help with a stream of responses, whose associated type cannot have a default: put it into a new service.
+const OPTIONAL: [(&str, &str); 2] =
+    [("dancu.peer.v1", "forward_stream"), ("dancu.registry.v1", "write_stream")];
+
+/// Gives the [`OPTIONAL`] methods a default body, in the code that tonic has written to `out`. tonic's own option for this would
+/// remove the released associated types.
+pub fn add_default_bodies(out: &Path) -> io::Result<()> {
+    for (package, method) in OPTIONAL {
+        let file = out.join(format!("{package}.rs"));
+        let mut code = fs::read_to_string(&file)?;
+        // The client's method of the same name follows `pub`.
+        let starts: Vec<_> =
+            code.match_indices(&format!("  async fn {method}(")).map(|(start, _)| start).collect();
+        let end = if let [start] = starts[..] {
+            code[start..].find(';').map(|length| start + length)
+        } else {
+            None
+        };
+        let end =
+            end.ok_or_else(|| io::Error::other(format!("{package} must declare {method} exactly once")))?;
+        let body = format!(" {{ drop(request); Err(tonic::Status::unimplemented({method:?})) }}");
+        code.replace_range(end..=end, &body);
+        fs::write(file, code)?;
+    }
+    Ok(())
+}
 
 fn public_services(pool: &DescriptorPool) -> impl Iterator<Item = ServiceDescriptor> {
     pool.services().filter(|it| PUBLIC.contains(&it.parent_file().package_name()))

@@ -69,6 +69,7 @@ mod procedures;
 mod register_desk;
 mod register_tools;
 mod release_check;
+mod released_api;
 mod sandbox;
 mod standing;
 mod support_bundle;
