@@ -21,11 +21,23 @@ macro_rules! service {
         #[tonic::async_trait]
         impl dancu_proto::$package::$server::$service for crate::service::endpoints::Api {
             $(
-                async fn $name(
-                    &self,
+                // The signature that `async_trait` generates. rustc caches no proof across such lifetime bounds, so it would prove
+                // for each method that the whole node is `Send`. The inner function has no bounds.
+                fn $name<'api, 'future>(
+                    &'api self,
                     request: tonic::Request<dancu_proto::$package::$request>,
-                ) -> Result<tonic::Response<dancu_proto::$package::$response>, tonic::Status> {
-                    answer!($kind, self, request, $function)
+                ) -> crate::service::endpoints::Responding<'future, dancu_proto::$package::$response>
+                where
+                    'api: 'future,
+                    Self: 'future,
+                {
+                    fn respond(
+                        api: &crate::service::endpoints::Api,
+                        request: tonic::Request<dancu_proto::$package::$request>,
+                    ) -> crate::service::endpoints::Responding<'_, dancu_proto::$package::$response> {
+                        Box::pin(async move { answer!($kind, api, request, $function) })
+                    }
+                    respond(self, request)
                 }
             )*
             $($($other)*)?
@@ -104,10 +116,13 @@ use dancu_proto::registry::residents_server::ResidentsServer;
 use dancu_proto::registry::statistics_server::StatisticsServer;
 use dancu_proto::registry::uin_management_server::UinManagementServer;
 use dancu_proto::registry::verification_server::VerificationServer;
+use futures::future::BoxFuture;
 use tonic::codec::CompressionEncoding::Gzip;
 
 use super::dispatch::{self, Dispatcher};
 use super::{ServeError, Shared};
+
+type Responding<'a, T> = BoxFuture<'a, Result<tonic::Response<T>, tonic::Status>>;
 
 /// Implements all generated services. The orphan rule requires a type of this crate.
 pub(super) struct Api(pub Arc<Shared>);
