@@ -194,12 +194,15 @@ fn word_for_number<E: Words>(number: i32) -> Option<&'static str> {
     E::NUMBERS.iter().position(|known| *known == number).map(|index| E::WORDS[index])
 }
 
+// In an optimized build, a crate reuses its dependencies' instances of a generic function only if that is never inlined.
+#[inline(never)]
 fn write_message<T: Fields, S: Serializer>(message: &T, to: S) -> Result<S::Ok, S::Error> {
     let mut to = to.serialize_struct(T::MESSAGE.name, T::MESSAGE.fields.len())?;
     message.write(&mut to)?;
     to.end()
 }
 
+#[inline(never)]
 fn read_message<'de, T: Fields, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
     from.deserialize_struct(T::MESSAGE.name, &[], MessageVisitor(PhantomData))
 }

@@ -154,9 +154,22 @@ pub async fn serve(
     metrics: Arc<Metrics>,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> Result<(), ServeError> {
+    serve_boxed(node, listener, tls, limits, metrics, Box::pin(shutdown)).await
+}
+
+/// A future is compiled in the crate that polls it. The box keeps the HTTP server in this crate, which is optimized for speed.
+#[inline(never)]
+fn serve_boxed<'a>(
+    node: Arc<Node>,
+    listener: TcpListener,
+    tls: Option<Arc<Tls>>,
+    limits: &'a LimitsConfig,
+    metrics: Arc<Metrics>,
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'a, Result<(), ServeError>> {
     let incoming =
         TcpIncoming::from(listener).with_nodelay(Some(true)).with_keepalive(Some(Duration::from_secs(60)));
-    serve_on(node, incoming, tls, limits, metrics, shutdown).await
+    Box::pin(serve_on(node, incoming, tls, limits, metrics, shutdown))
 }
 
 /// As [`serve`], for the connections of `incoming`.

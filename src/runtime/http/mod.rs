@@ -142,9 +142,22 @@ pub async fn serve_routes(
     routes: Router,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) {
+    serve_boxed(listener, routes, Box::pin(shutdown)).await;
+}
+
+/// A future is compiled in the crate that polls it. Without the box, each caller would get its own copy of the HTTP server.
+#[inline(never)]
+fn serve_boxed(
+    listener: TcpListener,
+    routes: Router,
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(accept(listener, routes, shutdown))
+}
+
+async fn accept(listener: TcpListener, routes: Router, mut shutdown: BoxFuture<'static, ()>) {
     let (room, stopping) = (Arc::new(Semaphore::new(CONNECTIONS)), CancellationToken::new());
     let mut open = JoinSet::new();
-    let mut shutdown = pin!(shutdown);
     loop {
         let accepted = tokio::select! {
             biased;
