@@ -38,6 +38,8 @@ const READ_BY_HAND: &str = "dancu.registry.v1.PersonKey";
 
 /// Messages that were released with `Eq` and `Hash`. prost no longer derives these, because each now contains a list of messages.
 const HASHABLE: &[&str] = &[
+    "cluster.v1.Restriction",
+    "peer.v1.AdminResponse",
     "registry.v1.AttributeVerdict",
     "registry.v1.CheckUinStructureResponse",
     "registry.v1.ImportReject",
@@ -80,7 +82,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     fs::write(out.join("dancu.registry.rs"), person_accessors(&pool) + &status_codes(&pool))?;
     fs::write(
         out.join("dancu.methods.rs"),
-        services::public_methods(&pool)? + &services::unary_methods(&pool)?,
+        services::public_methods(&pool)? + &services::unary_methods(&pool)? + &services::peer_rpcs(&pool),
     )?;
     let openapi = openapi::description(&pool, |package| PUBLIC.contains(&package), |of| words(of).0);
     fs::write(out.join("dancu.openapi.json"), openapi.to_string())?;

@@ -51,7 +51,7 @@ groups:
             and dancu_backup_incomplete and dancu_backup_newest_seconds and dancu_backup_nodes and dancu_clock_seconds
             and dancu_decisions_differ_total and dancu_disk_free_bytes and dancu_disk_size_bytes and dancu_is_leader
             and dancu_leader_changes_total and dancu_nodes_left_behind_total and dancu_overloaded_total
-            and dancu_applied_index and dancu_projection_mismatches_total
+            and dancu_applied_index and dancu_projection_mismatches_total and dancu_learner_rollback_reports_total
             and dancu_process_cpu_seconds_total and dancu_ready and dancu_recovery_unconfirmed and dancu_staleness_bound_seconds
             and on (job, instance) dancu_authority_expires_seconds
             and on (job, instance) dancu_certificate_expires_seconds
@@ -142,6 +142,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} decided a write differently from the leader"
           description: Compare `dancu cluster status` on all nodes. If one differs, remove it, empty its data directory and add it again.
+
+      # A learner's report cannot be verified, so it does not stop the node.
+      - alert: DancuRollbackReported
+        expr: dancu_learner_rollback_reports_total > 0
+        labels: {severity: page}
+        annotations:
+          summary: "A learner reports that {{ $labels.instance }} runs on an old copy of its data"
+          description: >-
+            If the node was restored from an image, replace it. Otherwise the learner, which `dancu cluster status` names, may be
+            compromised. The alert ends when the node restarts.
 
       # The node has fallen back to the records on disk, but some of its earlier verdicts may have been wrong.
       - alert: DancuProjectionDiffers

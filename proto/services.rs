@@ -10,8 +10,13 @@ use crate::{PUBLIC, rust_path, snake};
 
 /// The methods that were added to a released service, by package. A server need not implement them, so that existing mocks keep
 /// compiling. That does not help with a stream of responses, whose associated type cannot have a default: put it into a new service.
-const OPTIONAL: [(&str, &str); 2] =
-    [("dancu.peer.v1", "forward_stream"), ("dancu.registry.v1", "write_stream")];
+const OPTIONAL: [(&str, &str); 5] = [
+    ("dancu.cluster.v1", "assign_node"),
+    ("dancu.cluster.v1", "restrict"),
+    ("dancu.cluster.v1", "withdraw_receipt_keys"),
+    ("dancu.peer.v1", "forward_stream"),
+    ("dancu.registry.v1", "write_stream"),
+];
 
 /// Gives the [`OPTIONAL`] methods a default body, in the code that tonic has written to `out`. tonic's own option for this would
 /// remove the released associated types.
@@ -81,4 +86,14 @@ pub fn unary_methods(pool: &DescriptorPool) -> Result<String, fmt::Error> {
         code += "}\n";
     }
     Ok(code + "}\n")
+}
+
+/// Generates a macro that lists the methods of the peer protocol, so that the compiler can check that each one is authorized.
+pub fn peer_rpcs(pool: &DescriptorPool) -> String {
+    let peer = pool.get_service_by_name("dancu.peer.v1.Peer").expect("peer.proto has it");
+    let names: String = peer.methods().map(|method| format!("{} ", method.name())).collect();
+    format!(
+        "#[doc(hidden)] #[macro_export]
+        macro_rules! with_peer_rpcs {{ ($callback:ident) => {{ $callback! {{ {names} }} }}; }}\n"
+    )
 }

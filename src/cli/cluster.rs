@@ -12,6 +12,7 @@ mod join;
 pub(crate) mod members;
 mod pairing;
 mod remove;
+mod restrict;
 mod upgrade;
 
 use std::process::ExitCode;
@@ -23,7 +24,7 @@ use dancu_ui::cluster::diagnosis::{Diagnosis, Finding};
 use dancu_ui::cluster::status::{described, nodes_json};
 
 use self::members::{at, explain_wrong_address, read_status, resolve_node_id};
-use dancu_proto::cluster::{Member, NodeStatus, StatusResponse};
+use dancu_proto::cluster::{Member, NodeRole, NodeStatus, RemoveNodeRequest, StatusResponse};
 use dancu_ui::Failure;
 use dancu_ui::cluster::upgrade::Upgrade;
 use dancu_ui::connect::Connect;
@@ -52,6 +53,9 @@ pub enum Command {
         connect: Connect,
         /// Its peer address (host:port)
         peer: String,
+        /// Fail unless the node joins as a provincial one, whatever its own settings say
+        #[arg(long)]
+        provincial: bool,
     },
     /// On a new provincial machine: create the node's keys and configuration, wait for `enroll`, and start the node
     ///
@@ -100,6 +104,21 @@ pub enum Command {
         connect: Connect,
         /// Name or id of the new leader [default: the leader chooses]
         node: Option<String>,
+    },
+    /// Limit provincial nodes to their assignments
+    ///
+    /// They keep serving reads, but refer administration and the writes of other agencies to the central nodes. Safe to repeat.
+    Restrict(restrict::Restrict),
+    /// Set the agencies for which a provincial node may write in a restricted cluster, or list the assignments
+    ///
+    /// The options replace the node's whole assignment.
+    Assign(restrict::Assign),
+    /// Permanently withdraw the receipt keys of a removed node, so that none of its receipts verifies
+    WithdrawReceiptKeys {
+        #[command(flatten)]
+        connect: Connect,
+        /// Its name or id
+        node: String,
     },
     /// Show the most important problem and the state of all nodes
     ///
@@ -170,7 +189,12 @@ pub enum Command {
 pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
     match command {
         Command::Init { connect, peers } => init(&connect, peers, output).await,
-        Command::Add { connect, peer } => add(&connect, peer, output).await,
+        Command::Add { connect, peer, provincial } => add(&connect, peer, provincial, output).await,
+        Command::Restrict(args) => restrict::restrict(args, output).await,
+        Command::Assign(args) => restrict::assign(args, output).await,
+        Command::WithdrawReceiptKeys { connect, node } => {
+            restrict::withdraw_keys(&connect, node, output).await
+        }
         Command::Join(args) => join::run(args).await,
         Command::Enroll(args) => enroll::run(*args, output).await,
         Command::Promote { connect, node } => {
@@ -235,10 +259,34 @@ async fn init(connect: &Connect, peers: Vec<String>, output: &Output) -> Result<
     )
 }
 
-async fn add(connect: &Connect, peer: String, output: &Output) -> Result<ExitCode, Failure> {
+async fn add(
+    connect: &Connect,
+    peer: String,
+    provincial: bool,
+    output: &Output,
+) -> Result<ExitCode, Failure> {
+    let before = if provincial { read_status(connect, false).await?.nodes } else { Vec::new() };
     let added = connect.client()?.add_node(peer.clone()).await;
     let member = explain_wrong_address(connect, &[peer], added).await?;
+    // Only the role that the leader has stored counts, because a node can state another one to each caller.
+    if provincial && member.role() != NodeRole::Provincial {
+        let node_id = member.node_id;
+        if before.iter().all(|node| dancu_ui::cluster::id(node) != node_id) {
+            connect
+                .client()?
+                .remove_node_with(RemoveNodeRequest { node_id, force: true, poll: false })
+                .await?;
+        }
+        return Err(not_provincial(&member.name));
+    }
     output.result(|| whole(&member), || format!("{} is a member, as node {}", member.name, member.node_id))
+}
+
+fn not_provincial(name: &str) -> Failure {
+    Failure::Negative(format!(
+        "{name} was not added, because it claims to be a central node. If it is a new province, set role = \"provincial\" there, and \
+         start it with an empty data directory"
+    ))
 }
 
 async fn status(
@@ -263,6 +311,7 @@ async fn status(
                 "cluster_id": cluster_id,
                 "backup": (!local).then(|| backup.word()),
                 "upgrade": Upgrade::of(&nodes).map(|upgrade| upgrade.json()),
+                "restricted": dancu_ui::cluster::restriction::current(&nodes).map(|it| it.enabled),
                 "nodes": nodes_json(&nodes),
             })
         },

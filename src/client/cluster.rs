@@ -6,9 +6,10 @@
 //! you can simply call them again.
 
 use dancu_proto::cluster::{
-    DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, ReadDiagnosticsRequest,
-    ReadDiagnosticsResponse, ReadRecoveryResponse, RemoveNodeRequest, RemoveNodeResponse,
-    RotateReceiptKeyResponse, StatusResponse,
+    DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, NodeAssignment,
+    ReadDiagnosticsRequest, ReadDiagnosticsResponse, ReadRecoveryResponse, RemoveNodeRequest,
+    RemoveNodeResponse, RestrictRequest, Restriction, RotateReceiptKeyResponse, StatusResponse,
+    WithdrawReceiptKeysResponse,
 };
 
 use super::retry::Kind;
@@ -95,6 +96,28 @@ calls! {
     /// # Errors
     /// `NODE_FAULT` if the responding node cannot store it; an unknown outcome when the response was lost.
     operate hold_level() -> HoldLevelResponse = HoldLevel(HoldLevelRequest {});
+
+    /// Limits the nodes that do not vote to their assignments, or lifts that limit.
+    ///
+    /// # Errors
+    /// `CLUSTER_STATE` if the cluster version is too low; an unknown outcome when the response was lost.
+    operate restrict(request: RestrictRequest) -> Restriction =
+        Restrict(RestrictRequest { ..request }).map(|answer| answer.restriction.unwrap_or_default());
+
+    /// Replaces a node's assignment.
+    ///
+    /// # Errors
+    /// As [`Client::restrict`]; also if the node, a province or an agency is unknown.
+    operate assign_node(assignment: NodeAssignment) -> Restriction =
+        AssignNode(AssignNodeRequest { assignment: Some(assignment) })
+            .map(|answer| answer.restriction.unwrap_or_default());
+
+    /// Permanently withdraws the receipt keys of the removed node with this name or id.
+    ///
+    /// # Errors
+    /// As [`Client::restrict`]; also if the node is unknown or still a member.
+    operate withdraw_receipt_keys(node: String) -> WithdrawReceiptKeysResponse =
+        WithdrawReceiptKeys(WithdrawReceiptKeysRequest { node });
 
     /// Describes the recovery or restore by which this cluster took over the registry of an earlier cluster.
     ///

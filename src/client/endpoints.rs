@@ -5,6 +5,9 @@
 //! If that address is one of the endpoints, the client sends later writes there directly, because forwarding costs CPU time and a
 //! round trip. If the client cannot reach the leader although the nodes can, it writes through the other nodes until the leader
 //! changes.
+//!
+//! A node that may not serve a request *refers* it to the central nodes. They do not become endpoints, so that all other requests
+//! stay in the province.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -30,6 +33,8 @@ const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Sentinel index that means "no node".
 const NONE: usize = usize::MAX;
+/// The maximum number of central nodes to which connections are kept for referrals.
+const MAX_REFERRED: usize = 16;
 
 /// One endpoint and its channels, one for each client certificate.
 #[derive(Debug, Clone)]
@@ -44,14 +49,22 @@ pub(super) struct Target {
     pub operators: Channel,
     /// The channel for audit trail calls.
     pub auditors: Channel,
-    /// The position of this target in `Endpoints::targets`.
+    /// The position of this target in `Endpoints::targets`; `NONE` if it is only known from a referral.
     index: usize,
+}
+
+impl Target {
+    pub fn is_endpoint(&self) -> bool {
+        self.index != NONE
+    }
 }
 
 /// All known endpoints, and the state that decides which one gets the next call.
 #[derive(Debug)]
 pub(super) struct Endpoints {
     targets: RwLock<Vec<Target>>,
+    /// The nodes of the last referral.
+    referred: RwLock<Vec<Target>>,
     /// Index of the endpoint that responded last.
     current: AtomicUsize,
     /// Index of the leader, if a response has reported it.
@@ -70,6 +83,7 @@ impl Endpoints {
         }
         let endpoints = Self {
             targets: RwLock::default(),
+            referred: RwLock::default(),
             current: AtomicUsize::new(0),
             leader: AtomicUsize::new(NONE),
             unreachable_leader: AtomicUsize::new(NONE),
@@ -84,7 +98,30 @@ impl Endpoints {
 
     /// Adds an endpoint unless it is already known. Returns whether it was new.
     pub fn add(&self, address: &str) -> Result<bool, ClientError> {
-        let address = bare(address);
+        let (new, mut targets) = (self.target(bare(address))?, self.targets.write());
+        if targets.iter().any(|target| target.address == new.address) {
+            return Ok(false);
+        }
+        let index = targets.len();
+        targets.push(Target { index, ..new });
+        Ok(true)
+    }
+
+    /// The targets for the valid addresses in a referral.
+    pub fn referred<'a>(&self, addresses: impl Iterator<Item = &'a str>) -> Vec<Target> {
+        let mut known = self.referred.write();
+        let target = |address| {
+            known
+                .iter()
+                .find(|target| target.address == address)
+                .cloned()
+                .or_else(|| self.target(address).ok())
+        };
+        *known = addresses.take(MAX_REFERRED).map(bare).filter_map(target).collect();
+        known.clone()
+    }
+
+    fn target(&self, address: &str) -> Result<Target, ClientError> {
         let Certificates { agency, operator, auditor } = &self.certificates;
         let channel = self::channel(address, agency.as_ref().or(operator.as_ref()).or(auditor.as_ref()))?;
         let own = |certificate: &Option<Arc<Tls>>| match certificate {
@@ -92,14 +129,8 @@ impl Endpoints {
             None => Ok(channel.clone()),
         };
         let (operators, auditors) = (own(operator)?, own(auditor)?);
-        let mut targets = self.targets.write();
-        if targets.iter().any(|target| target.address == address) {
-            return Ok(false);
-        }
-        let index = targets.len();
         let writes = WriteStream::new(channel.clone());
-        targets.push(Target { address: address.to_owned(), channel, writes, operators, auditors, index });
-        Ok(true)
+        Ok(Target { address: address.to_owned(), channel, writes, operators, auditors, index: NONE })
     }
 
     /// Picks the endpoint for a call: the leader for a write, if it is known, and otherwise the current endpoint.

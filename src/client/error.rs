@@ -115,6 +115,13 @@ impl ClientError {
         self.metadata.get("revision")?.parse().ok()
     }
 
+    /// The addresses of the central nodes, if a node that may not serve the request has referred it to them.
+    pub(super) fn referral(&self) -> Option<impl Iterator<Item = &str>> {
+        let addresses =
+            self.metadata.get("arg-central_endpoints").filter(|_| self.reason == ErrorReason::NotReady)?;
+        Some(addresses.split(','))
+    }
+
     /// An error that originates in the client, not in a node.
     pub(super) fn local(reason: ErrorReason, code: Code, message: Message) -> Self {
         Self {

@@ -56,7 +56,9 @@ impl Failure {
             ErrorReason::RecoveryUnconfirmed | ErrorReason::OtherCluster => return Self::NotDone,
             // For an operator's call, a node returns this error before it acts. A write, however, may have been forwarded before
             // the node stopped.
-            ErrorReason::NotReady if kind == Kind::Once => return Self::NotDone,
+            ErrorReason::NotReady if kind == Kind::Once || error.referral().is_some() => {
+                return Self::NotDone;
+            }
             ErrorReason::Unspecified => {}
             ErrorReason::NoQuorum
             | ErrorReason::StalenessExceeded
@@ -106,6 +108,8 @@ pub(super) struct Attempts {
     tried: Vec<String>,
     connect_failures: ConnectFailures,
     maybe_done: bool,
+    /// The central nodes to try next; `None` until a node refers the call to them.
+    referred: Option<std::vec::IntoIter<Target>>,
 }
 
 impl Attempts {
@@ -119,7 +123,13 @@ impl Attempts {
             tried: Vec::new(),
             connect_failures: ConnectFailures::default(),
             maybe_done: false,
+            referred: None,
         }
+    }
+
+    /// Picks the node for the next attempt.
+    pub fn target(&mut self, client: &Client) -> Target {
+        self.referred.as_mut().and_then(Iterator::next).unwrap_or_else(|| client.endpoints.choose(self.kind))
     }
 
     /// The time left until the deadline.
@@ -149,15 +159,22 @@ impl Attempts {
         if !failure.may_retry(self.kind) {
             return Err(error.not_retryable());
         }
-        self.count += 1;
         self.maybe_done |= failure == Failure::Lost;
         if !self.tried.contains(&target.address) {
             self.tried.push(target.address.clone());
         }
-        self.connect_failures.record(&target.address, obstacle);
         let endpoints = &client.endpoints;
-        endpoints.fail_over(target, error.reason() != ErrorReason::Unspecified);
         let unknown = self.maybe_done && matches!(self.kind, Kind::Write | Kind::Once);
+        // A first referral is no failure of the endpoint. A second one is, because no central node has served the call.
+        let referred = error.referral().filter(|_| target.is_endpoint()).map(|to| endpoints.referred(to));
+        if referred.is_some_and(|to| self.referred.replace(to.into_iter()).is_none()) || !target.is_endpoint()
+        {
+            let pause = error.retry_after().filter(|_| error.reason() == ErrorReason::Overloaded);
+            return self.within_deadline(pause.unwrap_or_default(), error, unknown);
+        }
+        self.count += 1;
+        self.connect_failures.record(&target.address, obstacle);
+        endpoints.fail_over(target, error.reason() != ErrorReason::Unspecified);
         if self.connect_failures.should_give_up(
             endpoints.len(),
             self.begun.elapsed(),
@@ -165,7 +182,15 @@ impl Attempts {
         ) {
             return Err(ClientError::unreachable(self.connect_failures.message(), unknown));
         }
-        let pause = self.pause(endpoints.len(), &error);
+        self.within_deadline(self.pause(endpoints.len(), &error), error, unknown)
+    }
+
+    fn within_deadline(
+        &self,
+        pause: Duration,
+        error: ClientError,
+        unknown: bool,
+    ) -> Result<Duration, ClientError> {
         if pause + MIN_ATTEMPT_TIME < self.remaining() {
             return Ok(pause);
         }
@@ -217,7 +242,7 @@ impl Client {
     {
         let mut attempts = Attempts::new(kind, self.options.deadline);
         loop {
-            let target = self.endpoints.choose(kind);
+            let target = attempts.target(self);
             let timeout = self.attempt_timeout(kind, &attempts);
             let mut attempt = Request::new(request.clone());
             attempt.set_timeout(timeout);

@@ -105,7 +105,7 @@ impl<Request: Clone, Answer> Session<Request, Answer> {
         loop {
             let target = match &self.stream {
                 Some(stream) => stream.target.clone(),
-                None => self.client.endpoints.choose(self.spec.kind),
+                None => attempts.target(&self.client),
             };
             let status = match self.attempt(&target, &mut attempts).await {
                 Ok(answer) => {

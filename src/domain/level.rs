@@ -48,6 +48,8 @@
 //! | | The audit record of a write has its direction. |
 //! | | An agency can be limited to communes. Residents are indexed by their commune. |
 //! | | There are change requests. A policy can require approval, and can be limited to officers with certain roles. |
+//! | 6 | The audit record of a write names the node that received it. Changes of policies, consents and members have such records. |
+//! | | Nodes that do not vote can be restricted to their assignments. A removed node's receipt keys can be withdrawn. |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
@@ -79,7 +81,7 @@ use super::policy::refusal::named;
 pub const LOWEST: u32 = 0;
 
 /// The highest cluster version that this build supports.
-pub const HIGHEST: u32 = 5;
+pub const HIGHEST: u32 = 6;
 
 /// From this cluster version on, the log contains the rows that the leader decided.
 pub const CHANGES: u32 = 2;
@@ -100,6 +102,10 @@ pub const STANDING: u32 = VERSION_4;
 
 /// From this cluster version on, a row stores the facts from which its record is computed.
 pub const FACTS: u32 = 5;
+
+/// From this cluster version on, the leader records where each change came from, and nodes can be restricted.
+#[doc(hidden)]
+pub const VERSION_6: u32 = 6;
 
 /// Operations added after the first release, each with the cluster version that introduced it.
 const NEW_OPERATIONS: [(Operation, u32); 10] = [
@@ -141,6 +147,7 @@ pub fn added(level: u32) -> &'static str {
         FACTS => {
             "life events as dated facts, in any order, each of which can be annulled; communes and change requests"
         }
+        VERSION_6 => "restricted provincial nodes, and audit records that name the node of each change",
         _ => "",
     }
 }
@@ -155,6 +162,7 @@ pub fn needed(command: &Command) -> u32 {
         }
         Some(Op::CheckWrite(_) | Op::CountReads(_)) => VERSION_4,
         Some(Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_) | Op::IndexResidents(_)) => FACTS,
+Some(Op::Restrict(_) | Op::AssignNode(_) | Op::WithdrawReceiptKeys(_) | Op::RecordMembership(_)) => VERSION_6,
         Some(Op::LiftGuesses(asked)) if asked.period.is_some() => VERSION_4,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),
         Some(Op::GrantConsent(grant)) => of_key(grant.key.as_ref()),

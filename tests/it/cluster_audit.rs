@@ -136,18 +136,18 @@ async fn cluster_audit_shows_who_recorded_a_death() {
         let found = run(i, &["--json", "audit", "find", "--writes", "--by-officer", "anyone"]);
         let found: Value = serde_json::from_str(&found).unwrap();
         let [death] = &found["accesses"].as_array().unwrap()[..] else { panic!("{found}") };
-        assert_eq!((&death["position"], &death["persons"][0]["write"]["kind"]), (&1.into(), &"death".into()));
+        assert_eq!((&death["position"], &death["persons"][0]["write"]["kind"]), (&4.into(), &"death".into()));
         assert!(death["certificate"].as_str().is_some_and(|serial| !serial.is_empty()), "{death}");
     }
     assert!(run(0, &["audit", "history", &id]).contains("disappearance"));
     assert!(run(1, &["audit", "usage"]).contains("PopulationRegistry/CommitEvent"));
-    assert!(run(2, &["audit", "prove", "writes/1"]).contains("is in the log"));
+    assert!(run(2, &["audit", "prove", "writes/4"]).contains("is in the log"));
 
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("writes.ndjson");
     run(0, &["audit", "export", "--node", "writes", "--output", file.to_str().unwrap()]);
     let (code, out, err) = command::run(["audit", "verify", file.to_str().unwrap()]);
-    assert!(code == 0 && out.contains("the write log, records 0 to 2"), "{out}{err}");
+    assert!(code == 0 && out.contains("the write log, records 0 to 5"), "{out}{err}");
     cluster.assert_no_errors();
 }
 

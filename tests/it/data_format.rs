@@ -31,8 +31,11 @@
 //! snapshot has the first person, and only the Raft log has the second. The fixture also has the node's own output of
 //! `dancu cluster digest` and `dancu audit find`. Its protections last until 2399, and no retention period is set.
 //!
-//! Today's script creates `facts`, of cluster version 5. It adds one person with facts to the snapshot and one to the Raft log, and
-//! the output of `dancu person facts` for both.
+//! The script of release 0.5.0 created `facts`, of cluster version 5. It adds one person with facts to the snapshot and one to the
+//! Raft log, and the output of `dancu person facts` for both.
+//!
+//! Today's script creates `restriction`, of cluster version 6. It adds a provincial node that is restricted, forwards one write, is
+//! removed, and has its receipt keys withdrawn.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -208,7 +211,7 @@ fn includes(found: &Value, saved: &Value) -> bool {
 }
 
 /// Starts a node process on a data directory.
-async fn serving(data: PathBuf) -> Cluster {
+pub async fn serving(data: PathBuf) -> Cluster {
     let host = Host::near(data);
     let address = host.peer_address();
     let cluster = Cluster::going_on(vec![host], |config| config.known_peers = Some(address));
@@ -303,23 +306,40 @@ async fn data_format_of_a_backup_with_an_audit_trail_is_restored() {
     has_trail_and_protections(&cluster, &fixture).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn data_format_of_cluster_version_5_keeps_its_facts_also_in_a_backup() {
-    let (_folder, fixture) = unpacked("facts");
+/// Checks the digest of a fixture's data directory, and returns a cluster that was restored from its backup.
+async fn opened_and_restored(fixture: &Path) -> Cluster {
     let (restored, config) = (fixture.join("restored"), fixture.join("node.toml"));
     let node = NodeConfig::loopback("central-1", Role::Central, &restored);
     std::fs::write(&config, node.to_toml().unwrap()).unwrap();
     let mut restore = command::dancu(["--json", "restore", "backup", "--key", "backup.key", "--config"]);
-    command::json(restore.arg(config).current_dir(&fixture), 0);
+    command::json(restore.arg(config).current_dir(fixture), 0);
 
     let node = start("central-1", &fixture.join("data")).await.unwrap();
-    let digest = saved(&fixture, "digest.json");
+    let digest = saved(fixture, "digest.json");
     let found = node.digest(digest["revision"].as_u64().unwrap(), Instant::now() + TIMEOUT).await.unwrap();
     assert_eq!(hex(&found.sha256), digest["sha256"]);
     node.shutdown().await;
 
     let cluster = serving(restored).await;
     assert!(cluster.only(0).confirm_recovery().await.unwrap());
+    cluster
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_cluster_version_6_keeps_its_restriction_also_in_a_backup() {
+    let (_folder, fixture) = unpacked("restriction");
+    let cluster = opened_and_restored(&fixture).await;
+    let operator = crate::register_tools::Clerk::at_address(&cluster.fleet.nodes[0].client_address());
+    assert_eq!(operator.does(&["cluster", "assign"]), saved(&fixture, "restriction.json"));
+    assert_eq!(cluster.status(0).await.restriction.unwrap().withdrawn_node_ids, [2]);
+    let found = operator.does(&["audit", "find", "--via", "province-1", "--writes"]);
+    assert_eq!(found["accesses"][0]["method"], "PopulationRegistry/SetProtection", "{found}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_cluster_version_5_keeps_its_facts_also_in_a_backup() {
+    let (_folder, fixture) = unpacked("facts");
+    let cluster = opened_and_restored(&fixture).await;
     let (address, tls) =
         (cluster.fleet.nodes[0].client_address(), cluster.certified.issuer.agency("DESK").unwrap());
     for uid in ["2", "4"] {

@@ -8,7 +8,7 @@ use tonic::{Request, Status};
 
 /// A codec that passes bytes through unchanged.
 #[derive(Clone, Copy, Default)]
-struct Raw;
+pub struct Raw;
 
 impl Codec for Raw {
     type Encode = Bytes;

@@ -55,6 +55,9 @@ pub struct Find {
     /// Accesses before this time; with a date alone, that whole day is included
     #[arg(long, value_parser = dates::until)]
     until: Option<u64>,
+    /// Accesses that came through the present or former node with this name or id; with --writes, every change that did
+    #[arg(long, value_name = "NODE", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    via: Option<String>,
     /// Only denied accesses
     #[arg(long)]
     refused: bool,
@@ -158,6 +161,7 @@ pub async fn find(args: Find, output: &Output) -> Result<ExitCode, Failure> {
         until_ms: args.until.unwrap_or(0),
         refused: args.refused,
         writes: args.writes,
+        via: args.via.unwrap_or_default(),
         through_protection: args.through_protection,
         ..QueryAccessesRequest::default()
     };
@@ -188,8 +192,11 @@ async fn search(
     asked: &QueryAccessesRequest,
     limit: usize,
 ) -> Result<SearchResults<AccessRecord>, Failure> {
+    let (mut unattributed, mut ignores_via) = (0, false);
     let page = async |limit, page| {
         let answer = client.query_accesses(QueryAccessesRequest { limit, page, ..asked.clone() }).await?;
+        unattributed += answer.unattributed;
+        ignores_via |= !asked.via.is_empty() && answer.via_node_ids.is_empty();
         Ok((answer.accesses, answer.next_page, answer.coverage))
     };
     let found = SearchResults::read(limit, page).await?;
@@ -197,6 +204,12 @@ async fn search(
     let is_filtered = found.accesses.is_empty() || found.coverage.iter().any(|of| of.writes.is_some());
     if (asked.writes || asked.through_protection) && !is_filtered {
         return Err(Failure::Input(localize(m::AUDIT_FILTER_UNKNOWN)));
+    }
+    if ignores_via {
+        return Err(Failure::Input(localize(m::AUDIT_VIA_UNKNOWN)));
+    }
+    if unattributed > 0 {
+        dancu_ui::errln!("{}", localize(m::AuditUnattributed { count: unattributed }));
     }
     Ok(found)
 }

@@ -123,6 +123,12 @@ pub fn access(record: &AccessRecord) -> Value {
     if !record.certificate.is_empty() {
         json["certificate"] = record.certificate.as_str().into();
     }
+    if record.via_node_id != 0 {
+        json["via_node_id"] = record.via_node_id.into();
+    }
+    if record.administrative {
+        json["administrative"] = true.into();
+    }
     if record.undone {
         json["undone"] = true.into();
     }

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use dancu_client::bare;
+use dancu_proto::cluster::NodeRole;
 use dancu_runtime::tls::TrustDomain;
 use dancu_runtime::tls::authority::Authority;
 use dancu_ui::Failure;
@@ -69,7 +70,10 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     if member.name != name {
         return Err(Failure::Input(localize(m::EnrollOtherNode { name: member.name, address })));
     }
-    super::add(&connect, member.peer_address, output).await
+    if member.role() != NodeRole::Provincial {
+        return Err(super::not_provincial(&name));
+    }
+    super::add(&connect, member.peer_address, true, output).await
 }
 
 /// Checks that a request is authentic, and asks for exactly the names that the operator has typed.

@@ -126,6 +126,31 @@ async fn writes_go_to_the_leader_and_reads_stay() {
     assert_eq!(seen(), (5, 2));
 }
 
+fn referral(to: &str) -> Act {
+    Act::Fail(refusal(Code::Unavailable, "NOT_READY", &[("arg-central_endpoints", to)], None))
+}
+
+#[tokio::test]
+async fn referral_applies_to_one_call() {
+    let ((_held, dead), (central, to)) = (unused_address(), Fake::start([]).await);
+    let (province, address) = Fake::start([referral(&format!("{dead}, no address, {to}"))]).await;
+    let client = client(&[&address], LONG, LONG);
+    client.create(client.context(), CreatePerson::default()).await.unwrap();
+    assert_eq!(province.seen(), central.seen());
+    client.read(PersonKey::default(), ReadOptions::default()).await.unwrap();
+    assert_eq!((province.seen().len(), central.seen().len()), (2, 1));
+    assert_eq!(client.endpoints(), [address]);
+}
+
+#[tokio::test]
+async fn referral_to_unreachable_nodes_leads_to_the_next_endpoint() {
+    let ((_held, dead), (central, proxy)) = (unused_address(), Fake::start([]).await);
+    let (province, address) = Fake::start(std::iter::repeat_n(referral(&dead), 1000)).await;
+    let client = client(&[&address, &proxy], LONG, LONG);
+    client.create(client.context(), CreatePerson::default()).await.unwrap();
+    assert_eq!((province.seen().len(), central.seen().len()), (2, 1));
+}
+
 #[tokio::test]
 async fn hanging_node_costs_one_attempt() {
     let (hung, first) = Fake::start([Act::Hang]).await;

@@ -79,6 +79,8 @@
 //! | `duplicates.rs`, `identity.rs` | detect records that may belong to the same person |
 //! | `aliases.rs` | the secondary indexes by number, household and name |
 //! | `node.rs` | node ids |
+//! | `restriction.rs`, `shares.rs` | the assignments of nodes that do not vote, and their daily shares |
+//! | `administration.rs` | describes changes of policies, consents and members for the audit trail |
 //! | `requests/` | change requests: reports, proposals and approvals |
 //! | `policy.rs` | policies, consents, guess budgets and call quotas |
 //! | `checkpoint.rs` | checkpoints of the nodes' audit logs |
@@ -96,6 +98,7 @@
 //! * A clock. Commands arrive in timestamped batches. The storage layer copies the batch's timestamp to `Counters::time_ms`, and
 //!   `decide` uses that as the current time.
 
+mod administration;
 mod adoption;
 mod aliases;
 mod annul;
@@ -170,8 +173,12 @@ mod recovery;
 mod replace;
 mod requests;
 mod residence;
+mod restriction;
+#[cfg(test)]
+mod restriction_tests;
 mod set;
 mod shared_key;
+mod shares;
 mod spouse;
 mod status;
 mod stay;
@@ -191,6 +198,8 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use administration::{accepted_change, requested_change};
 pub use aliases::{Alias, aliases_of, leads_to};
 pub use annul::is_annulment;
 use context::{CommandContext, Origin};
@@ -427,7 +436,7 @@ fn try_decide<V: View>(
     // Each write gets a veiled view of its own, over the effects of the earlier writes of its set.
     let stored = &CommandContext { view, counters, origin };
     let at = &CommandContext { view: &Veiled::new(view, &licence, counters), counters, origin };
-    match op {
+    let decided = match op {
         Op::Write(write) => set::one(stored, write, trail),
         Op::WriteSet(set) => set::several(stored, set, trail),
         Op::CheckWrite(write) => check_write::decide(stored, write, command.preview),
@@ -452,7 +461,13 @@ fn try_decide<V: View>(
         Op::ReceiptKey(given) => receipt_key::take(view, counters, given),
         Op::BeginCluster(asked) => recovery::begin::<V>(counters, asked),
         Op::ConfirmRecovery(_) => recovery::confirm(view, counters),
-    }
+        Op::Restrict(enabled) => restriction::switch(at, *enabled),
+        Op::AssignNode(assignment) => restriction::assign(at, assignment),
+        Op::WithdrawReceiptKeys(node_id) => restriction::withdraw_keys(at, *node_id),
+        Op::RecordMembership(_) => Ok(decision(Vec::new(), reply::Reply::PolicyChanged(true), counters)),
+    }?;
+    trail.add_administration(command, &decided.reply)?;
+    shares::charge(stored, command, decided)
 }
 
 /// Why a decision ended early: a rejection, which becomes the reply, or a failed read of the view.

@@ -20,7 +20,7 @@ pub(super) fn allocate<V: View>(view: &V, counters: Counters, allocate: &Allocat
         return Stop::rejected(ErrorReason::ClusterState, "name", detail);
     }
     let id = next(counters.next_node_id);
-    let row = NodeRow { name: allocate.name.clone(), retired: false };
+    let row = NodeRow { name: allocate.name.clone(), ..NodeRow::default() };
     let counters = Counters { next_node_id: id + 1, ..counters };
     Ok(decision(vec![Effect::PutNode { id, row }], Reply::NodeId(id), counters))
 }

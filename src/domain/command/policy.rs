@@ -78,7 +78,7 @@ fn agency<V: View>(
 }
 
 /// Writes the rows that changed.
-fn replace<V: View>(
+pub(super) fn replace<V: View>(
     at: &CommandContext<'_, V>,
     rows: impl IntoIterator<Item = (PolicyKey, Row)>,
 ) -> Step<V, Decision> {

@@ -12,6 +12,7 @@ use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{Blank, NewReceiptKey, ReceiptKey, ReceiptKeysRow};
 
 use super::{Counters, Decision, Effect, Step, Stop, View, decision};
+use crate::level::CHANGES;
 
 /// The maximum number of keys over a node's lifetime. Every node stores all keys and returns them to callers.
 const MAX_KEYS: usize = 1_000;
@@ -39,6 +40,17 @@ pub(super) fn take<V: View>(view: &V, counters: Counters, given: &NewReceiptKey)
     if row.keys.iter().any(|key| key.public_key == given.public_key) {
         let detail = api::RECEIPT_KEY_REUSED;
         return Stop::rejected(ErrorReason::ReceiptKeyRefused, "public_key", detail);
+    }
+    // A key set is searched by key, so a copy would hide the original. Logs of earlier versions are replayed without this rule.
+    for other in (1..counters.next_node_id).filter(|_| counters.level >= CHANGES) {
+        let keys = view.receipt_keys(other).map_err(Stop::View)?.unwrap_or_default().keys;
+        if keys.iter().any(|key| key.public_key == given.public_key) {
+            return Stop::rejected(
+                ErrorReason::ReceiptKeyRefused,
+                "public_key",
+                api::RECEIPT_KEY_OF_OTHER_NODE,
+            );
+        }
     }
     if row.keys.len() >= MAX_KEYS {
         let detail = api::ReceiptKeyLimit { max: MAX_KEYS };

@@ -7,28 +7,36 @@
 //! A record has the uids of the people, the kinds of write and the names of the fields, and never a value. A write that changes
 //! nothing is recorded too, because its reply confirms the content of a record. Rejected writes are not recorded here: the node
 //! that serves the request records them in its own log.
+//!
+//! A change of policies, consents or members has such a record too, so that the evidence does not depend on the node that received
+//! the request.
 
 use std::sync::LazyLock;
 
+use dancu_messages::api;
 use dancu_proto::WRITE_LOG;
+use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    AccessRecord, AccessedPerson, AppliedWrite, ChangeRequestAction, CredentialStatus, EidState, PartialDate,
-    Person, PersonField, PersonStatus, RequestContext, SetProtection, Write, WriteAction, WriteKind,
+    AccessRecord, AccessedPerson, AppliedWrite, ChangeRequestAction, CredentialStatus, EidState, ErrorReason,
+    PartialDate, Person, PersonField, PersonStatus, Rejection, RequestContext, SetProtection, Write,
+    WriteAction, WriteKind,
 };
-use dancu_proto::store::{Command, PersonRow, Sender};
+use dancu_proto::store::{Command, PersonRow, Reply, Sender};
 
 use super::context::Applied;
-use super::{Counters, Effect, revision_of, uid_of};
+use super::{Counters, Effect, accepted_change, requested_change, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
-use crate::level::{FACTS, VERSION_4};
+use crate::level::{FACTS, VERSION_4, VERSION_6};
 use crate::policy::Licence;
 use crate::protection::{Veil, ordered};
 use crate::{access, facts};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+/// The longest description of a change. An audit log cannot store a record of 16 MiB.
+const MAX_CHANGE_BYTES: usize = 15 << 20;
 
 /// Collects what the writes of one command did.
 #[derive(Default)]
@@ -37,6 +45,10 @@ pub(super) struct Trail {
     is_kept: bool,
     /// Whether the cluster version records the direction of a write.
     has_actions: bool,
+    /// Whether the cluster version records the receiving node, and administrative changes.
+    has_origins: bool,
+    /// The description of an administrative change.
+    change: Option<String>,
     persons: Vec<AccessedPerson>,
     withheld_days: u32,
     /// The current day, if the writer may see through protections.
@@ -50,7 +62,12 @@ pub(super) struct Trail {
 impl Trail {
     /// Starts a record, if this cluster version records writes.
     pub(super) fn at(level: u32) -> Self {
-        Self { is_kept: level >= VERSION_4, has_actions: level >= FACTS, ..Self::default() }
+        Self {
+            is_kept: level >= VERSION_4,
+            has_actions: level >= FACTS,
+            has_origins: level >= VERSION_6,
+            ..Self::default()
+        }
     }
 
     /// Notes the permissions under which the writes are made.
@@ -127,6 +144,25 @@ impl Trail {
         }
     }
 
+    /// Adds the command if it is an administrative change. One without a sender comes from a restore, which repeats a change that
+    /// already has its record.
+    pub(super) fn add_administration(&mut self, command: &Command, reply: &Reply) -> Result<(), Rejection> {
+        let op = command.op.as_ref().filter(|_| self.has_origins && command.sender.is_some());
+        let accepted = op.and_then(|op| accepted_change(requested_change(op)?, reply.reply.as_ref()?));
+        let Some((change, uid)) = accepted else { return Ok(()) };
+        if change.len() > MAX_CHANGE_BYTES {
+            return Err(reject(
+                ErrorReason::TooLarge,
+                "",
+                api::RpcRequestTooLarge { max_bytes: MAX_CHANGE_BYTES },
+            ));
+        }
+        self.persons.extend(uid.map(|uid| AccessedPerson { uid, ..AccessedPerson::default() }));
+        // A person's own consent is never withheld from them.
+        (self.change, self.withheld_days) = (Some(change), 0);
+        Ok(())
+    }
+
     /// True if the writer sees through a protection of this version.
     fn unveils(&self, version: &PersonRow) -> bool {
         let protected = self.unveiled_on.as_ref().zip(version.person.as_ref());
@@ -136,14 +172,15 @@ impl Trail {
     /// Removes the writes added so far, because their batch was aborted.
     pub(super) fn abort(&mut self) {
         self.persons.clear();
+        self.request_id.clear();
     }
 
     /// The record without its position, or `None` if the command applied no write. `after` has the counters after the command.
     pub(super) fn into_record(self, command: &Command, after: Counters) -> Option<AccessRecord> {
-        if self.persons.is_empty() && self.request_id.is_empty() {
+        if self.persons.is_empty() && self.request_id.is_empty() && self.change.is_none() {
             return None;
         }
-        let Sender { method, caller, certificate } = command.sender.clone().unwrap_or_default();
+        let Sender { method, caller, certificate, node_id, .. } = command.sender.clone().unwrap_or_default();
         let withheld_until_ms = match self.withheld_days {
             0 => 0,
             days => after.time_ms.saturating_add(u64::from(days) * DAY_MS),
@@ -153,7 +190,9 @@ impl Trail {
             time_ms: after.time_ms,
             method,
             context: self.context.map(|context| *context).or_else(|| command.context.clone()),
-            result: self.request_id,
+            administrative: self.change.is_some(),
+            result: self.change.unwrap_or(self.request_id),
+            via_node_id: if self.has_origins { node_id } else { 0 },
             persons: self.persons,
             revision: after.revision,
             caller,

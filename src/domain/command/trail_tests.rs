@@ -62,7 +62,12 @@ fn record_names_the_sender_and_the_fields_but_no_value() {
     let person = full_person();
     assert_eq!(recorded(&mut register, &command(Op::Write(create(person.clone())))), None);
     register.counters.level = VERSION_4;
-    let sender = Sender { method: "m".into(), caller: "agency G01".into(), certificate: "0a1b".into() };
+    let sender = Sender {
+        method: "m".into(),
+        caller: "agency G01".into(),
+        certificate: "0a1b".into(),
+        ..Sender::default()
+    };
     let patching = Command { sender: Some(sender), ..command(Op::Write(new_phone(1))) };
     let record = recorded(&mut register, &patching).unwrap();
     assert_eq!(entries(&record), [(1, WriteKind::Patch, 2)]);

@@ -67,12 +67,15 @@ fn overlay_knows_retired_nodes() {
     base.run(Op::AllocateNode(AllocateNode { name: "a".into() }));
     let mut overlay = Overlay::new(&base);
     assert_eq!(overlay.live_node_named("a"), Ok(Some(1)));
-    overlay.apply(&[Effect::PutNode { id: 1, row: NodeRow { name: "a".into(), retired: true } }]);
+    overlay.apply(&[Effect::PutNode {
+        id: 1,
+        row: NodeRow { name: "a".into(), retired: true, ..NodeRow::default() },
+    }]);
     assert_eq!(
         (overlay.live_node_named("a"), overlay.node(1).map(|row| row.is_some())),
         (Ok(None), Ok(true))
     );
-    overlay.apply(&[Effect::PutNode { id: 2, row: NodeRow { name: "a".into(), retired: false } }]);
+    overlay.apply(&[Effect::PutNode { id: 2, row: NodeRow { name: "a".into(), ..NodeRow::default() } }]);
     assert_eq!(overlay.live_node_named("a"), Ok(Some(2)));
 }
 

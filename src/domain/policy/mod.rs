@@ -28,6 +28,7 @@
 //! | `explain.rs` | explains why a call would be allowed or denied |
 //! | `budget.rs` | guess budgets, which limit failed verification attempts, and daily call quotas |
 //! | `officers.rs` | the daily limit on the people whom one officer reads |
+//! | `nodes.rs` | the agencies for which a node may write |
 //! | `token.rs` | tokens, which are agency-specific pseudonyms for people |
 //!
 //! # Deliberately absent
@@ -44,6 +45,7 @@ mod explain;
 mod licence;
 #[cfg(test)]
 mod narrowing_tests;
+mod nodes;
 pub mod officers;
 pub mod papers;
 pub mod refusal;
@@ -65,6 +67,7 @@ pub(crate) use writes::located;
 pub use writes::needs_of;
 
 use dancu_messages::{Text, api};
+use dancu_proto::cluster::Restriction;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
     AccessPolicy, Agency, Attribute, ConsentRecord, ErrorReason, Feed, LegalBasis, MatchStrength, Operation,
@@ -121,6 +124,10 @@ pub enum PolicyKey {
     TokenKey(String),
     /// The state of the cluster's recovery. There is at most one such row.
     Recovery,
+    /// The limits on nodes that do not vote. There is at most one such row.
+    Restriction,
+    /// How much of a daily share a node has used, by the node's id and the name of the share.
+    Share(u64, String),
 }
 
 /// The purpose that matches all purposes.
@@ -138,6 +145,7 @@ pub struct Policies {
     feeds: BTreeMap<String, Feed>,
     token_keys: BTreeMap<String, TokenKey>,
     recovery: Option<Arc<Recovery>>,
+    restriction: Option<Arc<Restriction>>,
 }
 
 /// What one or several policies permit, prepared for fast checks.
@@ -308,6 +316,7 @@ impl Policies {
                 Some(key) => drop(self.token_keys.insert(row.agency_id.clone(), key)),
                 None => drop(self.token_keys.remove(&row.agency_id)),
             },
+            Row::Restriction(restriction) => self.restriction = Some(Arc::new(restriction.clone())),
             Row::Recovery(recovery) => self.recovery = Some(Arc::new(recovery.clone())),
             Row::Consent(_)
             | Row::Guesses(_)
@@ -322,8 +331,8 @@ impl Policies {
 
     /// Whether rows with this key are stored here.
     pub fn keep(key: &PolicyKey) -> bool {
-        use PolicyKey::{Agency, Feed, Policy, Procedure, Recovery, TokenKey};
-        matches!(key, Agency(_) | Procedure(_) | Policy(_) | Feed(_) | TokenKey(_) | Recovery)
+        use PolicyKey::{Agency, Feed, Policy, Procedure, Recovery, Restriction, TokenKey};
+        matches!(key, Agency(_) | Procedure(_) | Policy(_) | Feed(_) | TokenKey(_) | Recovery | Restriction)
     }
 
     /// How this cluster took over the registry of an earlier one, or `None` if it was created from scratch.

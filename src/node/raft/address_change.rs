@@ -21,8 +21,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use dancu_proto::cluster::Member;
+use dancu_proto::store::Sender;
 use futures::future::join_all;
 use openraft::ChangeMembers;
 
@@ -31,6 +33,18 @@ use crate::raft::leader;
 use crate::raft::peer::channel::To;
 use crate::raft::peer::client::adopt;
 use crate::raft::replica::Replica;
+
+/// The longest host name with a port.
+const MAX_ADDRESS_BYTES: usize = 260;
+/// The pause after a member has changed its own address, so that it cannot keep the membership changing all the time.
+const CHANGE_PAUSE: Duration = Duration::from_secs(2);
+
+/// True if the addresses that a node states for itself can be stored and printed.
+pub fn has_valid_addresses(member: &Member) -> bool {
+    [&member.peer_address, &member.client_address]
+        .iter()
+        .all(|it| it.len() <= MAX_ADDRESS_BYTES && it.bytes().all(|byte| byte.is_ascii_graphic()))
+}
 
 /// Checks that the node responds at this address and presents its certificate.
 async fn verify_address(replica: &Replica, node: &Member, address: &str) -> Result<Member, Error> {
@@ -41,7 +55,10 @@ async fn verify_address(replica: &Replica, node: &Member, address: &str) -> Resu
         state(format!("{} does not respond at {address}: {}", node.name, status.message()))
     })?;
     let found = answer.member.unwrap_or_default();
-    if answer.cluster_id == replica.identity.cluster_id && found.node_id == node.node_id {
+    if answer.cluster_id == replica.identity.cluster_id
+        && found.node_id == node.node_id
+        && has_valid_addresses(&found)
+    {
         return Ok(found);
     }
     Err(state(format!("the node at {address} is not node {} {} of this cluster", node.node_id, node.name)))
@@ -54,19 +71,22 @@ pub fn same_addresses(one: &Member, other: &Member) -> bool {
 
 impl Replica {
     /// Commits a member's new addresses to the membership. Leader only.
-    async fn commit_address(&self, member: Member) -> Result<(), Error> {
+    async fn commit_address(&self, member: Member, by: &Sender) -> Result<(), Error> {
         let _one_at_a_time = self.locks.adding.lock().await;
+        // `SetNodes` would add a node again that was removed in the meantime.
+        self.member_named(member.node_id)?;
         let (name, address) = (member.name.clone(), member.peer_address.clone());
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(member.node_id, member)])), true).await?;
         tracing::info!("the cluster accepted {address} as the address of {name}");
-        Ok(())
+        // Recorded afterward, because the quorum for the record may need the new address.
+        self.record_membership(format!("{name} moved to {address}"), by).await
     }
 
     /// Changes a member's address at an operator's request. Leader only.
     ///
     /// # Errors
     /// [`Error::ClusterState`] if the node does not respond at the new address.
-    pub(super) async fn relocate(&self, id: u64, address: &str) -> Result<Member, Error> {
+    pub(super) async fn relocate(&self, id: u64, address: &str, by: &Sender) -> Result<Member, Error> {
         let known = self.member_named(id)?;
         let found = verify_address(self, &known, address).await?;
         let moved = Member {
@@ -75,50 +95,58 @@ impl Replica {
             ..known.clone()
         };
         if !same_addresses(&moved, &known) {
-            self.commit_address(moved.clone()).await?;
+            self.commit_address(moved.clone(), by).await?;
         }
         Ok(moved)
     }
 
     /// Handles a member's announcement of its address in a background task, which outlives the call that delivered it.
     pub(super) fn handle_announcement(self: &Arc<Self>, from: u64, said: Member) {
-        let replica = self.clone();
-        tokio::spawn(async move {
-            // Announcements arrive every second, so checking one at a time is sufficient.
-            let Ok(_hearing) = replica.contact.hearing.try_lock() else { return };
-            let Some(known) = leader::member(&replica.raft, from) else { return };
-            if same_addresses(&said, &known) {
-                // A clone of the node may have announced a different address while the node was down.
-                if replica.calls.me().addresses.find(from, &known.peer_address) {
-                    tracing::info!("{} is at {} again", known.name, known.peer_address);
-                }
+        // Announcements arrive every second, so checking one at a time is sufficient.
+        if has_valid_addresses(&said) && self.contact.hearing.lock().insert(from) {
+            let replica = self.clone();
+            tokio::spawn(self.stopping.clone().run_until_cancelled_owned(async move {
+                replica.follow_announcement(from, said).await;
+                replica.contact.hearing.lock().remove(&from);
+            }));
+        }
+    }
+
+    async fn follow_announcement(&self, from: u64, said: Member) {
+        let Some(known) = leader::member(&self.raft, from) else { return };
+        if same_addresses(&said, &known) {
+            // A clone of the node may have announced a different address while the node was down.
+            if self.calls.me().addresses.find(from, &known.peer_address) {
+                tracing::info!("{} is at {} again", known.name, known.peer_address);
+            }
+            return;
+        }
+        if said.peer_address != known.peer_address {
+            if verify_address(self, &known, &known.peer_address).await.is_ok() {
+                tracing::debug!(
+                    node_id = from,
+                    "a member announces another address but responds at the known one"
+                );
                 return;
             }
-            if said.peer_address != known.peer_address {
-                if verify_address(&replica, &known, &known.peer_address).await.is_ok() {
-                    tracing::debug!(
-                        node_id = from,
-                        "a member announces another address but responds at the known one"
-                    );
-                    return;
-                }
-                if replica.calls.me().addresses.find(from, &said.peer_address) {
-                    tracing::info!(
-                        "{} was at {} and is at {} now",
-                        known.name,
-                        known.peer_address,
-                        said.peer_address
-                    );
-                }
+            if self.calls.me().addresses.find(from, &said.peer_address) {
+                tracing::info!(
+                    "{} was at {} and is at {} now",
+                    known.name,
+                    known.peer_address,
+                    said.peer_address
+                );
             }
-            if replica.leads() {
-                let Member { peer_address, client_address, .. } = said;
-                let agreed = replica.commit_address(Member { peer_address, client_address, ..known }).await;
-                if let Err(error) = agreed {
-                    tracing::debug!(node_id = from, %error, "the cluster has not accepted a member's new address yet");
-                }
+        }
+        if self.leads() {
+            let Member { peer_address, client_address, .. } = said;
+            let by = announced_by(&known);
+            let agreed = self.commit_address(Member { peer_address, client_address, ..known }, &by).await;
+            if let Err(error) = agreed {
+                tracing::debug!(node_id = from, %error, "the cluster has not accepted a member's new address yet");
             }
-        });
+            tokio::time::sleep(CHANGE_PAUSE).await;
+        }
     }
 
     /// Commits the leader's own addresses to the membership, if they have changed and there are other members.
@@ -130,10 +158,21 @@ impl Replica {
             return;
         };
         let Member { peer_address, client_address, .. } = self.member.clone();
-        if let Err(error) = self.commit_address(Member { peer_address, client_address, ..own.clone() }).await
-        {
+        let moved = Member { peer_address, client_address, ..own.clone() };
+        if let Err(error) = self.commit_address(moved, &announced_by(own)).await {
             tracing::debug!(%error, "the cluster has not accepted this node's new address yet");
         }
+    }
+}
+
+/// The sender in the audit record of a node's change of its own address.
+fn announced_by(member: &Member) -> Sender {
+    let caller = format!("node {}", member.name);
+    Sender {
+        method: "ClusterAdmin/MoveNode".to_owned(),
+        caller,
+        node_id: member.node_id,
+        ..Sender::default()
     }
 }
 
@@ -145,7 +184,11 @@ pub async fn find(replica: &Replica, known_peers: &[String]) {
         if answer.cluster_id != replica.identity.cluster_id || found.node_id == replica.identity.node_id {
             return;
         }
-        if replica.calls.me().addresses.find(found.node_id, address) {
+        // Any node could claim to be that member, and so keep this node from reaching it.
+        let Some(found) = leader::member(&replica.raft, found.node_id) else { return };
+        if verify_address(replica, &found, address).await.is_ok()
+            && replica.calls.me().addresses.find(found.node_id, address)
+        {
             tracing::info!("{} was found at {address}, which is in known_peers", found.name);
         }
     });

@@ -2,31 +2,38 @@
 //!
 //! The leader executes every operation except [`Node::init`]. Other nodes forward the request to the leader. Forming a cluster
 //! and adding a node are idempotent, so that deployment tools can run them on every rollout.
+//!
+//! The audit record of a change of members is committed first, so that no change lacks one. A change that then fails leaves the
+//! record of the attempt.
 
 mod init;
+mod restriction;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use dancu_domain::level::VERSION_6;
 use dancu_proto::cluster::{Member, NodeRole, RemoveNodeRequest, RemoveNodeResponse};
 use dancu_proto::peer::{AdminRequest, AdminResponse, AdoptResponse, admin_request};
 use dancu_proto::registry::RequestContext;
-use dancu_proto::store::{AllocateNode, Command, Reply, RetireNode, command, reply};
+use dancu_proto::store::{AllocateNode, Command, NodeRow, Reply, RetireNode, Sender, command, reply};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::{ChangeMembershipError, ClientWriteError, RaftError};
 use openraft::{ChangeMembers, Instant as _, RaftMetrics};
 use tokio::time::Instant;
 
-use crate::raft::error::Error;
+use crate::raft::address_change::has_valid_addresses;
+use crate::raft::error::{Error, ProposeError};
 use crate::raft::node::Node;
 use crate::raft::peer::channel::{Me, To};
-use crate::raft::peer::client::adopt;
+use crate::raft::peer::client::{adopt, adopt_among};
 use crate::raft::read::ReadMode;
 use crate::raft::replica::Replica;
 use crate::raft::types::TypeConfig;
 use crate::raft::{leader, voter_change};
+use dancu_store::storage::error::StorageError;
 use dancu_store::testing::defect::{self, Defect};
 
 /// The agency id under which the cluster's own commands are stored in the request table.
@@ -57,19 +64,22 @@ fn membership_error(error: &RaftError<TypeConfig, ClientWriteError<TypeConfig>>)
 
 /// Requests a node's description, or assigns it an identity. In the second case its certificate must match the name in `to`.
 async fn ask(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Error> {
-    let address = to.address;
-    let answer = adopt(me, to, cluster_id).await;
-    answer.map_err(|status| match status.code() {
+    adopt(me, to, cluster_id).await.map_err(|status| not_adopted(to.address, &status))
+}
+
+fn not_adopted(address: &str, status: &tonic::Status) -> Error {
+    match status.code() {
         tonic::Code::AlreadyExists => state(format!(
             "the node at {address} did not accept its id. If another request ran at the same time, retry this one. It says: {}",
             status.message()
         )),
         _ => state(format!("the node at {address} did not respond: {}", status.message())),
-    })
+    }
 }
 
 fn described(answer: &AdoptResponse, address: &str) -> Result<Member, Error> {
-    answer.member.clone().ok_or_else(|| state(format!("the node at {address} did not send its description")))
+    let member = answer.member.clone().filter(has_valid_addresses);
+    member.ok_or_else(|| state(format!("the node at {address} did not send a valid description")))
 }
 
 impl Node {
@@ -78,15 +88,26 @@ impl Node {
     /// # Errors
     /// [`Error::ClusterState`] with the reason for a rejection; [`Error::NoQuorum`] if there is no leader.
     pub async fn admin(&self, request: AdminRequest, deadline: Instant) -> Result<AdminResponse, Error> {
+        self.admin_as(request, Sender::default(), deadline).await
+    }
+
+    /// Like [`Node::admin`], and names the operator for the audit trail.
+    pub(crate) async fn admin_as(
+        &self,
+        request: AdminRequest,
+        by: Sender,
+        deadline: Instant,
+    ) -> Result<AdminResponse, Error> {
         let replica = self.replica()?;
+        let by = Sender { node_id: replica.identity.node_id, ..by };
         if replica.contact.is_removed() {
             // Removal is permanent, so the client must not retry.
             return Err(state(Error::Removed.to_string()));
         }
         loop {
             let answer = match leader::current(&replica.raft) {
-                Some(id) if id == replica.identity.node_id => replica.lead_admin(&request).await,
-                Some(id) => replica.send_admin(id, &request, deadline).await,
+                Some(id) if id == replica.identity.node_id => replica.lead_admin(&request, &by).await,
+                Some(id) => replica.send_admin(id, &request, &by, deadline).await,
                 None => Ok(None),
             };
             if let Some(response) = answer? {
@@ -105,13 +126,21 @@ impl Replica {
         &self,
         leader: u64,
         request: &AdminRequest,
+        by: &Sender,
         deadline: Instant,
     ) -> Result<Option<AdminResponse>, Error> {
         let Some(member) = leader::member(&self.raft, leader) else { return Ok(None) };
         let left = deadline.saturating_duration_since(Instant::now());
-        match self.calls.admin(&member, request.clone(), left).await {
+        match self.calls.admin_as(&member, request.clone(), by, left).await {
             Ok(response) if response.refused.is_empty() => Ok(Some(response)),
             Ok(response) => Err(state(response.refused)),
+            // This node has not learned yet that it was restricted or removed.
+            Err(status)
+                if status.code() == tonic::Code::PermissionDenied
+                    && !leader::is_voter(&self.raft, by.node_id) =>
+            {
+                Err(Error::NotReady(status.message().to_owned()))
+            }
             // That node is no longer the leader or has stopped, and another one will take over.
             Err(_) => Ok(None),
         }
@@ -121,8 +150,12 @@ impl Replica {
     ///
     /// # Errors
     /// [`Error::ClusterState`] with the reason for a rejection.
-    pub async fn lead_admin(&self, request: &AdminRequest) -> Result<Option<AdminResponse>, Error> {
-        match self.lead(request).await {
+    pub async fn lead_admin(
+        &self,
+        request: &AdminRequest,
+        by: &Sender,
+    ) -> Result<Option<AdminResponse>, Error> {
+        match self.lead(request, by).await {
             Err(Error::NotReady(_)) => Ok(None),
             done => done,
         }
@@ -130,7 +163,7 @@ impl Replica {
 
     /// Implements [`Self::lead_admin`]. Fails with [`Error::NotReady`] if this node is no longer the leader or is transferring
     /// leadership.
-    async fn lead(&self, request: &AdminRequest) -> Result<Option<AdminResponse>, Error> {
+    async fn lead(&self, request: &AdminRequest, by: &Sender) -> Result<Option<AdminResponse>, Error> {
         use admin_request::Op;
         // While a divergence is unresolved, a membership change could not be committed, and would take effect unexpectedly later.
         let doubt = self
@@ -142,25 +175,28 @@ impl Replica {
         }
         let mut response = AdminResponse::default();
         match &request.op {
-            Some(Op::Add(add)) => response.added = Some(self.add(&add.peer_address).await?),
-            Some(Op::Promote(promote)) => self.promote(promote.node_id).await?,
+            Some(Op::Add(add)) => response.added = Some(self.add(&add.peer_address, by).await?),
+            Some(Op::Promote(promote)) => self.promote(promote.node_id, by).await?,
             Some(Op::Remove(remove)) if remove.node_id == self.identity.node_id => {
                 // A leader cannot remove itself; its successor does.
                 self.transfer(0).await?;
                 return Ok(None);
             }
-            Some(Op::Remove(remove)) => response.removal = Some(self.remove(*remove).await?),
+            Some(Op::Remove(remove)) => response.removal = Some(self.remove(*remove, by).await?),
             Some(Op::Relocate(to)) => {
-                response.added = Some(self.relocate(to.node_id, &to.peer_address).await?);
+                response.added = Some(self.relocate(to.node_id, &to.peer_address, by).await?);
             }
             Some(Op::Transfer(transfer)) => response.leader_id = self.transfer(transfer.node_id).await?,
             Some(Op::Raise(_)) => response.level = self.raise_level().await?,
+            Some(Op::Restrict(restrict)) => response.restriction = Some(self.restrict(*restrict, by).await?),
+            Some(Op::Assign(assignment)) => response.restriction = Some(self.assign(assignment, by).await?),
+            Some(Op::WithdrawKeys(of)) => response.withdrawn = Some(self.withdraw_keys(&of.node, by).await?),
             None => return Err(Error::invalid("op", "the request has no operation")),
         }
         Ok(Some(response))
     }
 
-    async fn add(&self, address: &str) -> Result<Member, Error> {
+    async fn add(&self, address: &str, by: &Sender) -> Result<Member, Error> {
         let me = self.calls.me();
         // Taken before the node is asked, so that the second of two identical requests sees the result of the first.
         let one_at_a_time = self.locks.adding.lock().await;
@@ -171,11 +207,12 @@ impl Replica {
             drop(one_at_a_time);
             if known.peer_address != address && known.peer_address != member.peer_address {
                 // An existing member at a new address.
-                return self.relocate(member.node_id, address).await;
+                return self.relocate(member.node_id, address, by).await;
             }
             self.confirm_membership(Instant::now() + TIMEOUT).await?;
             return self.member_named(member.node_id);
         }
+        self.check_role(&member)?;
         if answer.cluster_id.is_empty() {
             self.supports_level(&answer, &member.name)?;
             self.free_name(&member.name, address).await?;
@@ -192,9 +229,19 @@ impl Replica {
                 "{} was removed as node {}, and ids are never reused: stop it, empty its data directory, add it again",
                 member.name, member.node_id
             )));
+        } else if self.state.node(member.node_id)?.is_none_or(|row| row.name != member.name) {
+            return Err(state(format!(
+                "{} claims to be node {}, but this cluster did not give it that id: stop it, empty its data directory, add it again",
+                member.name, member.node_id
+            )));
         }
         // Also for a node that has its id from an earlier request, because it may have failed to start, or still be starting.
-        ask(me, To { address, ..To::member(member.node_id, &member) }, &self.identity.cluster_id).await?;
+        let provincial = self.known_members().into_iter().filter(|it| it.role() == NodeRole::Provincial);
+        let to = To { address, ..To::member(member.node_id, &member) };
+        let adopted =
+            adopt_among(me, to, &self.identity.cluster_id, provincial.map(|it| it.name).collect()).await;
+        adopted.map_err(|status| not_adopted(address, &status))?;
+        self.record_membership(format!("adding {} at {address}", label(&member)), by).await?;
         let adding = self.raft.add_learner(member.node_id, member.clone(), false);
         let added = tokio::time::timeout(TIMEOUT, adding).await;
         let added = added.map_err(|_| {
@@ -240,21 +287,26 @@ impl Replica {
         }
     }
 
-    async fn promote(&self, id: u64) -> Result<(), Error> {
+    async fn promote(&self, id: u64, by: &Sender) -> Result<(), Error> {
         let member = self.member_named(id)?;
         if member.role() != NodeRole::Central {
             return Err(state(format!("{} is provincial: only central nodes vote", member.name)));
         }
+        let _trusted = self.calls.promotions.begin(id);
         self.catch_up(&member).await?;
         if let Some(why) = self.agreement.unresolved_divergence(&self.raft) {
             return Err(state(format!("{} cannot vote yet: {why}", member.name)));
         }
         let with_it = &leader::voters(&self.raft) | &BTreeSet::from([id]);
         self.check_majority(&with_it, &format!("{} cannot vote yet", member.name)).await?;
+        let _one_at_a_time = self.locks.adding.lock().await;
+        if !leader::is_voter(&self.raft, id) {
+            self.record_membership(format!("promoting {}", label(&member)), by).await?;
+        }
         self.change(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await
     }
 
-    async fn remove(&self, request: RemoveNodeRequest) -> Result<RemoveNodeResponse, Error> {
+    async fn remove(&self, request: RemoveNodeRequest, by: &Sender) -> Result<RemoveNodeResponse, Error> {
         let (id, mut outcome) = (request.node_id, RemoveNodeResponse::default());
         if let Ok(member) = self.member_named(id) {
             // Before draining, so that the node does not stop serving in vain, and after it, because it may take long.
@@ -264,6 +316,8 @@ impl Replica {
                 return Ok(outcome);
             }
             self.check_majority_without(&member).await?;
+            let _one_at_a_time = self.locks.adding.lock().await;
+            self.record_membership(format!("removing {}", label(&member)), by).await?;
             let only = BTreeSet::from([id]);
             if leader::voters(&self.raft).contains(&id) {
                 self.change(ChangeMembers::RemoveVoters(only.clone()), false).await?;
@@ -392,6 +446,42 @@ impl Replica {
         leader::member(&self.raft, id).ok_or_else(|| state(format!("node {id} is not a member")))
     }
 
+    /// The present and former nodes with this name, in order of id.
+    pub(crate) fn nodes_named(&self, name: &str) -> Result<Vec<(u64, NodeRow)>, StorageError> {
+        let mut found = Vec::new();
+        for id in 1..self.state.applied().next_node_id {
+            found.extend(self.state.node(id)?.filter(|row| row.name == name).map(|row| (id, row)));
+        }
+        Ok(found)
+    }
+
+    /// The ids of the present and former nodes that an operator means by a name or an id.
+    pub(crate) fn resolve_nodes(&self, typed: &str) -> Result<Vec<u64>, Error> {
+        Ok(match typed.parse() {
+            Ok(id) if self.state.node(id)?.is_some() => vec![id],
+            _ => self.nodes_named(typed)?.into_iter().map(|(id, _)| id).collect(),
+        })
+    }
+
+    /// Commits the audit record of a change of members, if the cluster version has such records.
+    pub(super) async fn record_membership(&self, change: String, by: &Sender) -> Result<(), Error> {
+        if self.state.level() < VERSION_6 {
+            return Ok(());
+        }
+        self.commit_for(by, command::Op::RecordMembership(change)).await
+    }
+
+    /// Commits an operator's change, as the leader. It is never shed, so no other node can crowd it out.
+    async fn commit_for(&self, by: &Sender, op: command::Op) -> Result<(), Error> {
+        let command = Command { op: Some(op), sender: Some(by.clone()), ..Command::default() };
+        let proposed = tokio::time::timeout(TIMEOUT, self.proposer.propose_unshed(command)).await;
+        let late = |_| state("no majority has confirmed the change yet; check `dancu cluster status`");
+        match proposed.map_err(late)?.map_err(not_committed)?.reply {
+            Some(reply::Reply::PolicyChanged(_)) => Ok(()),
+            other => Err(Error::refused(other)),
+        }
+    }
+
     fn retired(&self, id: u64) -> Result<bool, Error> {
         Ok(self.state.node(id)?.is_some_and(|row| row.retired))
     }
@@ -416,6 +506,20 @@ impl Replica {
         let command = Command { context: Some(context), op: Some(op), ..Command::default() };
         self.write(command, Instant::now() + TIMEOUT).await
     }
+}
+
+/// The error for an idempotent command, which the next leader may repeat.
+fn not_committed(error: ProposeError) -> Error {
+    match error {
+        ProposeError::InDoubt(why) => state(why),
+        _ => Error::NotReady("this node is no longer the leader".to_owned()),
+    }
+}
+
+/// Names a member in an audit record.
+fn label(member: &Member) -> String {
+    let role = if member.role() == NodeRole::Central { "central" } else { "provincial" };
+    format!("{role} node {} {}", member.node_id, member.name)
 }
 
 /// The number of entries by which a node lags; `None` until it has responded to this leader.

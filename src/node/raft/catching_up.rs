@@ -54,6 +54,11 @@ impl CatchingUp {
         self.0.lock().followers.entry(node).or_default().installed = snapshot.index();
     }
 
+    /// The last entry of the last snapshot that a node has installed.
+    pub fn last_installed(&self, node: u64) -> Option<u64> {
+        self.0.lock().followers.get(&node)?.installed
+    }
+
     /// The last entry of the snapshot that a node has installed or is receiving, and the snapshot being sent, if any. The node
     /// needs the log after that entry.
     pub fn snapshot(&self, node: u64) -> (Option<u64>, Option<Arc<Snapshot>>) {

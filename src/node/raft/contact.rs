@@ -17,6 +17,7 @@
 //! outdated table never reports a removal wrongly. Once a node knows that it was removed, it rejects every request with an error
 //! that says so, but its process keeps running.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -24,6 +25,7 @@ use std::time::Duration;
 use dancu_proto::cluster::Member;
 use dancu_proto::peer::AnnounceResponse;
 use futures::future::join_all;
+use parking_lot::Mutex;
 
 use crate::raft::address_change::{self, same_addresses};
 use crate::raft::error::Error;
@@ -43,8 +45,8 @@ const LOST_AFTER_CHECKS: u32 = 30;
 #[derive(Default)]
 pub struct Contact {
     removed: AtomicBool,
-    /// Held while a member's announcement of its address is checked.
-    pub(super) hearing: tokio::sync::Mutex<()>,
+    /// The members whose announcement of an address is being handled.
+    pub(super) hearing: Mutex<BTreeSet<u64>>,
 }
 
 impl Contact {
@@ -73,6 +75,7 @@ async fn run(replica: Weak<Replica>, known_peers: Vec<String>) {
         for (member, _) in &members {
             replica.calls.me().addresses.agree(member.node_id, &member.peer_address);
         }
+        replica.calls.retain(&members);
         if replica.leads() {
             replica.commit_own_address().await;
             announce(&replica, leader::lacking_membership(&replica.raft)).await;

@@ -137,6 +137,8 @@ pub enum ProposeError {
     TooNew,
     /// Not appended: the leader's state may have diverged, and no quorum has resolved that yet. The message says what to do.
     InDoubt(String),
+    /// Not appended: the node that forwarded the command may not do so.
+    Denied(String),
     /// This node has stopped.
     Stopped(String),
 }

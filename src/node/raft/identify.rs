@@ -17,6 +17,7 @@ use super::leader;
 use super::peer_incarnations::Claimed;
 use super::read_index::ROUND_TIMEOUT;
 use super::replica::Replica;
+use super::trust::{Peer, Standing};
 
 /// The interval between exchanges, short enough that even an idle cluster detects an outdated node within seconds.
 const PERIOD: Duration = Duration::from_secs(2);
@@ -74,27 +75,6 @@ async fn identify_periodically(replica: Weak<Replica>) {
     }
 }
 
-/// An incoming call that is addressed to this node and comes from a node of its cluster.
-pub struct Admitted {
-    /// This node.
-    pub replica: Arc<Replica>,
-    /// The caller's id.
-    pub from: u64,
-    /// The incarnations in the call.
-    pub claimed: Claimed,
-}
-
-impl Admitted {
-    /// Verifies the incarnations in the call, then returns the replica and the caller's id.
-    ///
-    /// # Errors
-    /// As [`Replica::verify_incarnations`].
-    pub async fn verified(self) -> Result<(Arc<Replica>, u64), Status> {
-        self.replica.verify_incarnations(self.from, self.claimed).await?;
-        Ok((self.replica, self.from))
-    }
-}
-
 impl Replica {
     /// The other voters, and any other member in whose name an unknown process has called.
     fn to_compare_with(&self) -> Vec<Member> {
@@ -122,9 +102,10 @@ impl Replica {
             Err(status) if status.code() == Code::Unimplemented => return Ok(()),
             answer => answer?,
         };
-        self.check_remembered(id, answer.remembered.unwrap_or_default());
-        if answer.other != 0 && !self.incarnations.is_of_this_run(answer.other) {
-            self.fault.declare(OUTDATED);
+        let is_clone = answer.other != 0 && !self.incarnations.is_of_this_run(answer.other);
+        if self.has_forgotten(id, answer.remembered.unwrap_or_default()) || is_clone {
+            let standing = if leader::is_voter(&self.raft, id) { Standing::Voter } else { Standing::Learner };
+            self.on_reported_outdated(&Peer::new(id, member.name.clone(), standing));
         }
         let ids = (answer.start, answer.incarnation);
         if let Err(error) = self.incarnations.record_response(id, ids, asked).await {
@@ -137,14 +118,14 @@ impl Replica {
     ///
     /// # Errors
     /// `UNAVAILABLE` once this node has stopped serving.
-    pub async fn handle_identify(
+    pub(super) async fn handle_identify(
         &self,
-        from: u64,
+        peer: &Peer,
         claimed: Claimed,
         request: IdentifyRequest,
     ) -> Result<IdentifyResponse, Status> {
         let unavailable = |error: &dyn std::fmt::Display| Status::unavailable(error.to_string());
-        let sender = leader::member(&self.raft, from);
+        let (from, sender) = (peer.id, leader::member(&self.raft, peer.id));
         if !request.problem.is_empty() {
             if sender.is_none() {
                 return Ok(IdentifyResponse::default());
@@ -157,7 +138,7 @@ impl Replica {
         }
         let remembered =
             Remembered { incarnation: claimed.receiver, ..request.remembered.unwrap_or_default() };
-        self.check_remembered(from, remembered);
+        self.check_remembered(peer, remembered);
         self.in_service().map_err(|error| unavailable(&error))?;
         let is_known_process = self.incarnations.is_known_process(from, claimed.caller);
         if request.introduce
@@ -188,11 +169,12 @@ impl Replica {
     ///
     /// # Errors
     /// `UNAVAILABLE` if the caller should retry, or is not the real member.
-    pub async fn verify_incarnations(&self, from: u64, claimed: Claimed) -> Result<(), Status> {
+    pub(super) async fn verify_incarnations(&self, peer: &Peer, claimed: Claimed) -> Result<(), Status> {
+        let from = peer.id;
         if claimed == Claimed::default() {
             return Ok(());
         }
-        self.check_remembered(from, Remembered { incarnation: claimed.receiver, ..Remembered::default() });
+        self.check_remembered(peer, Remembered { incarnation: claimed.receiver, ..Remembered::default() });
         tokio::select! {
             () = self.incarnations.compared() => {}
             () = self.stopping.cancelled() => return Err(Status::unavailable("this node is stopping")),
@@ -224,19 +206,35 @@ impl Replica {
         )))
     }
 
-    /// Declares a fault if the node `by` remembers something about this node that this node has lost.
-    fn check_remembered(&self, by: u64, remembered: Remembered) {
+    fn check_remembered(&self, by: &Peer, remembered: Remembered) {
+        if self.has_forgotten(by.id, remembered) {
+            self.on_reported_outdated(by);
+        }
+    }
+
+    /// Only a voter's report stops this node. A learner's cannot be verified, and is left to an operator.
+    fn on_reported_outdated(&self, by: &Peer) {
+        if by.speaks_as_voter {
+            self.fault.declare(OUTDATED);
+        } else if by.standing == Standing::Learner {
+            self.metrics.learner_rollback_reports_total.inc();
+            let what =
+                format!("reports that the data directory of {} is an outdated copy", self.identity.name);
+            self.trust.refusals.count(&by.name, what, true, self.state.view().policies().restriction());
+        }
+    }
+
+    /// True if the node `by` remembers something about this node that this node has lost.
+    fn has_forgotten(&self, by: u64, remembered: Remembered) -> bool {
         let Remembered { incarnation, vote, acknowledged } = remembered;
         let has_lost = vote.zip(acknowledged).is_some_and(|(vote, id)| self.has_lost(&vote, &id));
-        if has_lost || !self.incarnations.has(by, incarnation) {
-            self.fault.declare(OUTDATED);
-        }
+        has_lost || !self.incarnations.has(by, incarnation)
     }
 
     /// True if this node lacks an entry that it acknowledged to the leader with `vote`, or if its own vote is lower than that.
     /// After a later vote, the entry may have been overwritten legitimately.
     fn has_lost(&self, vote: &Vote, id: &LogId) -> bool {
-        let found = self.log.read(id.index, id.index + 1, 0);
+        let found = self.log.read(id.index, id.index.saturating_add(1), 0);
         // An unreadable entry is a failure that the log itself reports.
         let is_there = found.map_or(true, |found| found.first().is_some_and(|entry| entry.id == *id));
         let covers = |end: Option<LogId>| end.is_some_and(|end| end.index >= id.index);

@@ -118,3 +118,10 @@ pub fn is_majority(raft: &Raft, has: impl Fn(&u64) -> bool) -> bool {
 pub fn is_member(raft: &Raft, id: u64) -> bool {
     raft.server_metrics().borrow_watched().membership_config.membership().get_node(&id).is_some()
 }
+
+/// True when a node is a voter, in either set of a joint configuration.
+pub fn is_voter(raft: &Raft, id: u64) -> bool {
+    let metrics = raft.server_metrics();
+    let metrics = metrics.borrow_watched();
+    metrics.membership_config.membership().get_joint_config().iter().any(|voters| voters.contains(&id))
+}

@@ -163,7 +163,7 @@ impl Replica {
         common.filter(|(level, _)| *level > self.state.level())
     }
 
-    async fn propose_level(&self, level: u32) -> Result<(), ProposeError> {
+    pub(super) async fn propose_level(&self, level: u32) -> Result<(), ProposeError> {
         self.calls.offers.raises_to.store(level, Ordering::Relaxed);
         // An empty command, which has no effect because all releases reject it in the same way.
         let proposed = self.proposer.propose_own(None::<Op>).await;

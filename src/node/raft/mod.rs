@@ -55,6 +55,7 @@
 //! | `stores` | opening the log, the state and the audit log |
 //! | `log_storage`, `state_machine` | adapters from the stores to openraft's traits |
 //! | `peer` | the protocol between nodes |
+//! | `trust` | what a node accepts from which other node |
 //! | `hooks` | what a simulation observes and delays |
 //! | `convert`, `types` | conversion between openraft's types and the protobuf types |
 //!
@@ -79,6 +80,7 @@
 //! | `peer::network` | Heartbeats share a stream. | Raft answers each one. A timeout discards the stream, so responses cannot be mixed up. |
 //! | `peer::stream_end`, `peer::server::backlog` | Streams end or pause. | Loss and delay. |
 //! | `peer::append`, `history`, `peer_incarnations` | Requests are refused, and vote requests are withheld. | Loss. The checks see the request exactly as Raft would. |
+//! | `trust` | Requests from a node that is not known to vote, and a learner's higher vote, are dropped. | Loss. |
 //! | `peer::snapshot` | An interrupted transfer resumes. | It keeps its original vote and snapshot, which has only committed entries. |
 //! | `peer::server` | The leader that authorized a leadership transfer is inferred from the term. | It only lifts a lease, which affects timing alone. |
 //! | `read_index` | A read index reaches Raft as a synthetic heartbeat. | The vote is derived from the entry's id, so the entry is in that leader's log, and that leader reported it as committed. |
@@ -139,6 +141,7 @@ mod storage_suite;
 pub(crate) mod stores;
 pub(crate) mod timers;
 mod trimming;
+pub(crate) mod trust;
 mod types;
 mod voter_change;
 

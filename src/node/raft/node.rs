@@ -210,7 +210,9 @@ impl Node {
             Replica::open(&self.config, identity, member, self.metrics.clone(), self.tls.clone()).await?;
         self.watch_keys(&replica);
         let twice = |_| StartError::Replica("this node is already a member of a cluster".to_owned());
-        self.replica.set(replica).map_err(twice)
+        self.replica.set(replica.clone()).map_err(twice)?;
+        self.client_tls.get().inspect(|_| replica.trust.set_client_tls());
+        Ok(())
     }
 
     /// Assigns an identity to a waiting node. Assigning the same identity again has no effect.
@@ -306,7 +308,9 @@ impl Node {
     pub async fn receipt_keys(&self) -> Result<KeySet, Error> {
         let replica = self.replica()?;
         let (state, cluster_id) = (replica.state.clone(), replica.signs_as().cluster_id);
-        let rows = machine::blocking(move || state.receipt_keys()).await??;
+        let mut rows = machine::blocking(move || state.receipt_keys()).await??;
+        let policies = self.policies()?;
+        rows.retain(|(node_id, _)| !policies.restriction().withdrawn_node_ids.contains(node_id));
         Ok(KeySet::of(cluster_id, rows))
     }
 
@@ -412,6 +416,7 @@ impl Node {
     pub fn serves_clients_with(&self, tls: &Arc<Tls>) {
         // Only the first call counts: a node has one listener for clients.
         let _ = self.client_tls.set(tls.clone());
+        self.replica.get().inspect(|replica| replica.trust.set_client_tls());
     }
 
     /// Builds a snapshot now and returns the index of its last entry.

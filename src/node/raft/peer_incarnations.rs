@@ -22,7 +22,9 @@
 //!
 //! Nodes that run earlier releases send no incarnations and are accepted without these checks.
 //!
-//! **Limitation.** A rollback goes unnoticed if every peer that knows of the node's later entries is down or unreachable. The
+//! Only a voter's memory stops a node. A learner's raises an alert.
+//!
+//! **Limitation.** A rollback is not stopped if every voter that knows of the node's later entries is down or unreachable. The
 //! node then looks as if it had merely restarted. Writes that only those peers still have are lost, as if the node's disk had
 //! failed.
 

@@ -4,9 +4,12 @@ use std::ops::Deref;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use dancu_messages::Message;
 use dancu_proto::cluster::Member;
+use dancu_proto::error::reject;
+use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::command::Op;
-use dancu_proto::store::{Command, LogId, Reply, Vote};
+use dancu_proto::store::{Command, LogId, Reply, Vote, reply};
 use dancu_runtime::config::{NodeConfig, RaftConfig};
 use dancu_runtime::machine;
 use dancu_runtime::metrics::Metrics;
@@ -40,6 +43,7 @@ use crate::raft::read_index::ROUND_TIMEOUT;
 use crate::raft::stall::Stalls;
 use crate::raft::state_machine::StateMachine;
 use crate::raft::timers::Timers;
+use crate::raft::trust::Trust;
 use crate::raft::types::Raft;
 use crate::raft::{age, identify, leader, status, stores, trimming, voter_change};
 use crate::tasks::archiving::{self, Archiving};
@@ -70,7 +74,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 /// Locks that serialize operations which must not run concurrently.
 #[derive(Default)]
 pub struct Locks {
-    /// Adding a node, or changing its address.
+    /// Adding or removing a node, or changing its address.
     pub adding: tokio::sync::Mutex<()>,
     /// Registering this node's receipt key with the cluster.
     pub agreeing: tokio::sync::Mutex<()>,
@@ -117,6 +121,8 @@ pub struct Replica {
     pub encryption: encryption::Progress,
     /// Set once agencies may be served: see `recovery::gate`.
     pub is_open: OnceLock<()>,
+    /// The state of the checks on other nodes.
+    pub(crate) trust: Trust,
 }
 
 impl Deref for Replica {
@@ -191,6 +197,7 @@ impl Replica {
             proposer: Proposer::start(&context, config.raft.clone(), context.stopping.clone()),
             encryption: encryption::Progress::default(),
             is_open: OnceLock::new(),
+            trust: Trust::new(config),
             context,
         });
         replica.start_tasks(config);
@@ -298,7 +305,7 @@ impl Replica {
 
     /// Like [`Replica::write`], for a caller that still needs the command afterwards.
     pub(crate) async fn submit(&self, command: &mut Submission, deadline: Instant) -> Result<Reply, Error> {
-        // Rejected writes and changes to policies are recorded in this node's own audit log.
+        // Rejected writes are recorded in this node's own audit log.
         if !matches!(command.command().op, Some(Op::AuditCheckpoint(_))) {
             self.check_not_draining()?;
         }
@@ -316,7 +323,10 @@ impl Replica {
                 // Only final if no earlier attempt has an unknown outcome, because a former leader may have appended the command.
                 Err(ProposeError::TooNew) if unknown.is_none() => return Err(too_new()),
                 Err(ProposeError::Stopped(why)) if unknown.is_none() => return Err(Error::NotReady(why)),
-                Err(ProposeError::Stopped(_)) => return Err(timeout_error(unknown)),
+                Err(ProposeError::Denied(why)) if unknown.is_none() => return Ok(denied(why)),
+                Err(ProposeError::Stopped(_) | ProposeError::Denied(_)) => {
+                    return Err(timeout_error(unknown));
+                }
                 Err(ProposeError::Unknown(why)) => unknown = Some(why),
                 // A quorum may resolve the divergence soon.
                 Err(ProposeError::InDoubt(why)) => divergence = Some(why),
@@ -410,6 +420,12 @@ impl Replica {
         };
         drop(machine::blocking(close).await);
     }
+}
+
+/// The reply to a command that this node may not forward. Like the one for an exhausted share, it becomes a referral.
+fn denied(why: String) -> Reply {
+    let rejection = reject(ErrorReason::NotReady, "", Message::verbatim(why));
+    Reply { reply: Some(reply::Reply::Rejected(rejection)), revision: 0 }
 }
 
 fn too_new() -> Error {

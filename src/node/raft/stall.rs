@@ -196,17 +196,17 @@ fn millis(duration: Duration) -> u64 {
 /// A voter's last response to a `Confirm` request from this node.
 #[derive(Clone, Copy)]
 pub struct LastResponse {
-    at: Instant,
+    pub at: Instant,
     waiting: Duration,
-    /// True if the voter had voted for itself, as a leader has.
-    has_own_vote: bool,
+    /// The node for which the voter had voted. A leader has voted for itself.
+    pub voted_for: Option<u64>,
 }
 
 impl LastResponse {
     /// Records a response that has just arrived.
-    pub fn new(voter: u64, answer: &ConfirmResponse) -> Self {
-        let has_own_vote = answer.vote.is_some_and(|vote| vote.node_id == voter);
-        Self { at: Instant::now(), waiting: Duration::from_millis(answer.waiting_ms), has_own_vote }
+    pub fn new(answer: &ConfirmResponse) -> Self {
+        let voted_for = answer.vote.map(|vote| vote.node_id);
+        Self { at: Instant::now(), waiting: Duration::from_millis(answer.waiting_ms), voted_for }
     }
 }
 
@@ -435,7 +435,8 @@ impl Monitor {
     /// The commit, leader and inbound waits of a follower or learner.
     fn follower_waits(&mut self, context: &Context, answers: &BTreeMap<u64, LastResponse>) -> [Duration; 3] {
         let leader = leader::current(&context.raft);
-        let answer = leader.and_then(|leader| answers.get(&leader)).filter(|answer| answer.has_own_vote);
+        let answer =
+            leader.and_then(|leader| answers.get(&leader)).filter(|answer| answer.voted_for == leader);
         let answered = answer.map(|answer| answer.at);
         let has_answered =
             std::mem::replace(&mut self.leader_answered, answered) != answered && answered.is_some();

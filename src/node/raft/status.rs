@@ -8,6 +8,7 @@ use dancu_proto::cluster::{
     BackgroundProgress, CallCounters, EncryptionState, Member, NodeRole, NodeState, NodeStatus, Retention,
     RoundTrip, SnapshotProgress,
 };
+use dancu_proto::json::Texts as _;
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::{Refusal, TrustDomain};
 use dancu_sha256::hex;
@@ -157,13 +158,33 @@ fn left(member: Member, voter: bool, problem: String) -> NodeStatus {
 /// status is given the old id, which an operator needs in order to remove it.
 fn as_member(answer: NodeStatus, member: Member, voter: bool) -> NodeStatus {
     if answer.member.as_ref().is_some_and(|answering| answering.node_id == member.node_id) {
-        return answer;
+        return if voter { answer } else { as_learner(answer, member) };
     }
     let problem = format!(
         "it lost its data directory and waits for a cluster: remove node {}, then add the node that waits at {}",
         member.node_id, member.peer_address
     );
     NodeStatus { state: answer.state, ..unreachable(member, voter, problem) }
+}
+
+/// Removes from a learner's status what it may not say: who it is, and how the cluster is. Commands look up node names here.
+fn as_learner(mut status: NodeStatus, member: Member) -> NodeStatus {
+    // A central node may know of its promotion before this node does.
+    if member.role() == NodeRole::Provincial {
+        if matches!(status.state(), NodeState::Leader | NodeState::Follower | NodeState::Candidate) {
+            status.set_state(NodeState::Learner);
+        }
+        status.voter = false;
+    }
+    status.texts(&mut |text| text.retain(|letter| !letter.is_control()));
+    let stated = status.member.take().unwrap_or_default();
+    NodeStatus {
+        member: Some(Member { name: member.name, role: member.role, ..stated }),
+        running_former_voters: Vec::new(),
+        restriction: None,
+        refusals: Vec::new(),
+        ..status
+    }
 }
 
 /// The problem of a node whose configuration contradicts its role in the cluster.
@@ -203,6 +224,7 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         true if replica.audit.is_none() => NOT_AUDITED.to_owned(),
         _ => problem,
     };
+    let restriction = replica.state.view().policies().restriction().clone();
     NodeStatus {
         member: Some(Member { role: role.into(), ..replica.member.clone() }),
         state: state.into(),
@@ -230,6 +252,8 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         stall: replica.stalls.current().filter(|_| replica.in_service().is_ok()),
         backup: replica.archiving.as_ref().map(|archiving| archiving.status(&replica.metrics)),
         encryption: Some(encryption::status(replica)),
+        refusals: replica.trust.refusals.list(&restriction),
+        restriction: Some(restriction),
         ..NodeStatus::default()
     }
 }

@@ -85,6 +85,7 @@ impl Call {
         agency: Option<&Arc<Agency>>,
         calls: u64,
     ) -> Result<Charge, Status> {
+        agency.map_or(Ok(()), |agency| self.shared.check_share(&agency.agency_id))?;
         match agency.filter(|agency| agency.calls_per_day > 0) {
             // Boxed, like the future in `charge`: it would otherwise enlarge the future of every lookup, and few lookups need it.
             Some(agency) => Box::pin(self.take_from_quota(agency, calls)).await,

@@ -127,6 +127,9 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
             "RaiseLevel",
             "HoldLevel",
             "ConfirmRecovery",
+            "Restrict",
+            "AssignNode",
+            "WithdrawReceiptKeys",
         ],
     ),
     (

@@ -18,12 +18,10 @@ use super::caller::Caller;
 use super::dispatch::ConnectionContext;
 use super::status;
 use crate::raft::Node;
+use crate::raft::trust::VIA_GATEWAY;
 
 const HEADER: &str = "dancu-agency";
 const FIELD: &str = "metadata.dancu-agency";
-
-/// Separates the agency from the gateway in the caller of an audit record.
-const VIA: &str = " via gateway ";
 
 /// Returns the context of a call on behalf of another agency, or `None` if the caller acts for itself. The result is only a claim
 /// until [`check`] accepts it.
@@ -46,7 +44,7 @@ pub(super) fn claimed(
             Err(status::denied(ErrorReason::AgencyMismatch, api::OFFICER_IS_NO_GATEWAY))
         }
         Principal::Agency(gateway) => Ok(Some(Arc::new(ConnectionContext {
-            name: format!("{agency}{VIA}{gateway}"),
+            name: format!("{agency}{VIA_GATEWAY}{gateway}"),
             caller: Caller::Known(agency),
             gateway: Some(gateway.clone()),
             ..connection.clone()
@@ -73,7 +71,7 @@ pub(super) fn check(node: &Node, connection: &ConnectionContext) -> Result<(), S
 
 /// The agencies in the caller of an audit record: the agency, and then its gateway. Empty if the caller was not an agency.
 pub(super) fn agencies_of(caller: &str) -> impl Iterator<Item = &str> {
-    caller.strip_prefix("agency ").into_iter().flat_map(|ids| ids.split(VIA))
+    caller.strip_prefix("agency ").into_iter().flat_map(|ids| ids.split(VIA_GATEWAY))
 }
 
 fn not_listed(gateway: &str, agency: &str) -> Status {

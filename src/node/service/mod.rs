@@ -65,6 +65,7 @@ mod meta;
 mod officer;
 mod output_commit;
 mod read;
+mod referral;
 mod refusal;
 mod request_body;
 mod status;
@@ -119,6 +120,7 @@ pub(crate) struct Shared {
     admission: admission::Admission,
     /// The part of the agencies' call quotas that this node has reserved.
     quotas: budget::Quotas,
+    used_shares: referral::UsedShares,
     /// Failed verification attempts that the cluster has not counted yet.
     uncounted: Arc<uncounted::Uncounted>,
     /// Runs the counts for statistics and caches their results.
@@ -248,6 +250,7 @@ impl Shared {
             metrics: metrics.clone(),
             admission: admission::Admission::new(limits, metrics.clone()),
             quotas: budget::Quotas::default(),
+            used_shares: referral::UsedShares::default(),
             uncounted: Arc::default(),
             counting: endpoints::statistics::Counting::new(stopping.clone(), metrics),
             // One per CPU. More threads would take CPU time from the tasks that read requests, and the delay of those requests

@@ -6,7 +6,7 @@
 //! - Rejected writes, because a rejection also reveals something to the caller.
 //! - Checks of writes, whatever their outcome, because they leave no history. Like a read, a check gets no response unless its
 //!   record can be written.
-//! - Changes to policies, permissions and consents, because the registry does not keep their earlier versions.
+//! - Changes to policies, permissions and consents that fail, and before cluster version 6 all of them.
 //! - Before cluster version 4, writes through a gateway, because the history names only the agency.
 
 use std::collections::BTreeSet;
@@ -14,18 +14,14 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use dancu_domain::level::VERSION_4;
+use dancu_domain::command::{accepted_change, requested_change};
+use dancu_domain::level::{VERSION_4, VERSION_6};
 use dancu_domain::policy::needs_of;
 use dancu_proto::registry::write_outcome::Outcome;
-use dancu_proto::registry::{
-    AccessRecord, AccessedPerson, ErrorReason, LiftGuessesRequest, RequestContext, SuspendAgencyRequest,
-    WriteOutcome,
-};
+use dancu_proto::registry::{AccessRecord, AccessedPerson, ErrorReason, RequestContext, WriteOutcome};
 use dancu_proto::store::command::Op;
-use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::{Command, Reply, Sender, reply};
 use dancu_runtime::machine::now_ms;
-use serde::Serialize;
 use tonic::{Code, Status};
 
 use super::dispatch::ConnectionContext;
@@ -36,8 +32,10 @@ pub(super) struct WriteAudit {
     context: Option<RequestContext>,
     /// The full content of the change, if no table keeps its history. For a check, the name of the operation.
     what: String,
-    /// True if the change leaves no other trace. It is then audited whatever the outcome.
+    /// True if no table keeps the history of the change. It is then audited whatever the outcome.
     pub has_no_history: bool,
+    /// True if the leader commits the record of such a change when it accepts it.
+    is_recorded_by_leader: bool,
     /// True if the write is only checked.
     pub is_check: bool,
 }
@@ -45,42 +43,18 @@ pub(super) struct WriteAudit {
 impl WriteAudit {
     /// Captures the details of a command.
     pub fn of(command: &Command) -> Self {
-        let context = command.context.clone();
-        let what = match &command.op {
-            Some(Op::CheckWrite(write)) => {
-                let what = needs_of(write).unwrap_or_default().as_str_name().to_owned();
-                return Self { context, what, has_no_history: false, is_check: true };
-            }
-            Some(Op::PutPolicy(put)) => match &put.item {
-                Some(Item::Agency(agency)) => in_full("agency", agency),
-                Some(Item::Policy(policy)) => in_full("policy", policy),
-                Some(Item::Procedure(procedure)) => in_full("procedure", procedure),
-                Some(Item::Feed(feed)) => in_full("feed", feed),
-                Some(Item::DeletedFeed(name)) => format!("feed {name}: deleted"),
-                None => String::new(),
-            },
-            Some(Op::ApplyPolicies(asked)) => in_full("policies", asked),
-            Some(Op::SuspendAgency(SuspendAgencyRequest { agency_id, suspended: true, because })) => {
-                format!("agency {agency_id} suspended: {because}")
-            }
-            Some(Op::SuspendAgency(asked)) => format!("agency {} no longer suspended", asked.agency_id),
-            Some(Op::LiftGuesses(LiftGuessesRequest {
-                agency_id, because, period: Some(period), ..
-            })) => {
-                format!(
-                    "wrong claims of agency {agency_id} forgotten for the {}: {because}",
-                    in_full("period", period)
-                )
-            }
-            // The audit record identifies the person only by uid.
-            Some(Op::LiftGuesses(LiftGuessesRequest { agency_id, because, .. })) => {
-                format!("wrong claims of agency {agency_id} forgotten: {because}")
-            }
-            Some(Op::ConfirmRecovery(_)) => "recovery confirmed: agencies are served again".to_owned(),
-            _ => String::new(),
+        let change = command.op.as_ref().and_then(requested_change);
+        let check = match &command.op {
+            Some(Op::CheckWrite(write)) => Some(needs_of(write).unwrap_or_default().as_str_name().to_owned()),
+            _ => None,
         };
-        let is_consent = matches!(&command.op, Some(Op::GrantConsent(_) | Op::WithdrawConsent(_)));
-        Self { context, has_no_history: is_consent || !what.is_empty(), what, is_check: false }
+        Self {
+            context: command.context.clone(),
+            has_no_history: change.is_some(),
+            is_recorded_by_leader: command.sender.as_ref().is_some_and(|sender| sender.node_id != 0),
+            is_check: check.is_some(),
+            what: change.or(check).unwrap_or_default(),
+        }
     }
 
     /// Builds the audit record for an outcome, if one is needed. `seen` lists the people about whom the outcome reveals
@@ -109,29 +83,17 @@ impl WriteAudit {
                     }
                     Status::from((*first).clone())
                 }
-                // Audited even if nothing changed, because an earlier attempt whose reply was lost may have made the change.
-                reply::Reply::PolicyChanged(_) => return Some(record),
-                reply::Reply::Lifted(lifted) => {
-                    record.persons = about(lifted.person_uid);
-                    return Some(record);
+                _ if self.is_recorded_by_leader => return None,
+                other => {
+                    let (result, uid) = accepted_change(record.result, other)?;
+                    let persons =
+                        Vec::from_iter(uid.map(|uid| AccessedPerson { uid, ..AccessedPerson::default() }));
+                    return Some(AccessRecord { result, persons, ..record });
                 }
-                reply::Reply::Consent(consent) => {
-                    record.persons = about(consent.person_uid);
-                    record.result = in_full("consent", consent);
-                    return Some(record);
-                }
-                _ => return None,
             },
         };
         refuse(&mut record, &refused);
         Some(record)
-    }
-}
-
-impl ConnectionContext {
-    /// The sender of a write that arrives on this connection.
-    pub(super) fn sender(&self, method: &str) -> Sender {
-        Sender { method: method.to_owned(), caller: self.name.clone(), certificate: self.certificate.clone() }
     }
 }
 
@@ -144,16 +106,6 @@ fn leave_to_write_log(seen: &mut AccessRecord, reply: &Reply) {
         written.extend(applied.others.iter().copied().chain([applied.person_uid]));
     }
     seen.persons.retain(|person| !written.contains(&person.uid));
-}
-
-/// Serializes the full content of a change that has no other history.
-fn in_full(what: &str, item: &impl Serialize) -> String {
-    serde_json::to_string(item).map_or_else(|why| format!("{what}: {why}"), |item| format!("{what} {item}"))
-}
-
-/// Returns the list of people for an audit record about `uid`. It is empty if `uid` is 0.
-fn about(uid: u64) -> Vec<AccessedPerson> {
-    if uid == 0 { Vec::new() } else { vec![AccessedPerson { uid, ..AccessedPerson::default() }] }
 }
 
 /// Sets the status code and reason of a rejection in an audit record.
@@ -182,6 +134,18 @@ pub(super) fn handshakes(shared: &Arc<Shared>) -> impl Fn(&io::Error) + Send + '
 }
 
 impl Shared {
+    /// The sender of a change that arrives on a connection. It names this node only if the cluster version records that.
+    pub(super) fn sender(&self, connection: &ConnectionContext, method: &str) -> Sender {
+        let replica = self.node.replica().ok().filter(|replica| replica.state.level() >= VERSION_6);
+        Sender {
+            method: method.to_owned(),
+            caller: connection.name.clone(),
+            certificate: connection.certificate.clone(),
+            node_id: replica.map_or(0, |replica| replica.identity.node_id),
+            learner: String::new(),
+        }
+    }
+
     /// Audits a write where required. The write remains in effect even if auditing fails.
     ///
     /// # Errors

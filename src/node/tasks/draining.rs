@@ -136,7 +136,7 @@ impl Copies {
             sizes.sort_unstable();
             log.size.saturating_sub(sizes.into_iter().nth_back(holders - 1).unwrap_or(0).max(log.first))
         };
-        logs.iter().map(lacking).sum()
+        logs.iter().map(lacking).fold(0, u64::saturating_add)
     }
 }
 

@@ -254,6 +254,10 @@ metrics! {
     overloaded_total ("overloaded"): Counter = Counter::default();
     /// Writes forwarded to the leader.
     forwards_total ("forwards"): Counter = Counter::default();
+    /// Requests from provincial members that this node denied.
+    peer_denials_total ("peer_denials"): Counter = Counter::default();
+    /// Reports by learners that this node's data directory is an outdated copy. Only a voter's report stops a node.
+    learner_rollback_reports_total ("learner_rollback_reports"): Counter = Counter::default();
 
     /// Reads served, by mode.
     reads_total ("reads"): Family<ReadLabels, Counter> = Family::default();

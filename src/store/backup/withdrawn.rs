@@ -7,6 +7,7 @@
 //! - Newer public keys for receipts (signed verification results) are registered, so that the receipts stay valid.
 //! - The keys from which tokens are derived are copied. A *token* is one agency's pseudonym for a person. For each agency, the
 //!   latest generation or deletion of a key wins. Agencies thus keep their tokens, and invalidated tokens stay invalid.
+//! - The restriction of provincial nodes is turned on again, assignments are narrowed again, and withdrawn receipt keys stay so.
 //! - People who were protected are protected again.
 //! - Agencies that were suspended are suspended again.
 //! - Consents that were withdrawn are withdrawn again, and so are administrative procedures (such as opening a bank account).
@@ -198,7 +199,9 @@ impl Since {
                     .push((format!("consent {}", consent.consent_id), command(&consent.agency_id, withdraw)));
             }
         }
-        for (name, op) in withdrawals(&policies, &self.policies) {
+        for (name, op) in
+            withdrawals(&policies, &self.policies).into_iter().chain(node_limits(&policies, &self.policies))
+        {
             withdrawn.withdrawn_policies.push(name.clone());
             commands.push((name, command("", op)));
         }
@@ -421,6 +424,27 @@ fn withdrawals(earlier: &Policies, newest: &Policies) -> Vec<(String, Op)> {
         let deleted_policies = vec![policy.name.clone()];
         let delete = ApplyPoliciesRequest { deleted_policies, ..ApplyPoliciesRequest::default() };
         all.push((format!("policy {}", policy.name), Op::ApplyPolicies(delete)));
+    }
+    all
+}
+
+/// Like [`withdrawals`], for what was taken away from nodes.
+fn node_limits(earlier: &Policies, newest: &Policies) -> Vec<(String, Op)> {
+    let (before, now, mut all) = (earlier.restriction(), newest.restriction(), Vec::new());
+    if now.enabled && !before.enabled {
+        all.push(("unrestricted access of provincial nodes".to_owned(), Op::Restrict(true)));
+    }
+    for old in &before.assignments {
+        let (mut kept, new) = (old.clone(), newest.assignment(&old.node).cloned().unwrap_or_default());
+        kept.provinces.retain(|code| new.provinces.contains(code));
+        kept.agencies.retain(|id| new.agencies.contains(id));
+        kept.backup &= new.backup;
+        if kept != *old {
+            all.push((format!("assignment of node {}", old.node), Op::AssignNode(kept)));
+        }
+    }
+    for id in now.withdrawn_node_ids.iter().filter(|id| !before.withdrawn_node_ids.contains(id)) {
+        all.push((format!("receipt keys of node {id}"), Op::WithdrawReceiptKeys(*id)));
     }
     all
 }

@@ -69,6 +69,8 @@ pub enum Defect {
     FencesProduction,
     /// A node is removed without stopping its reads and copying its audit log.
     UndrainedRemoval,
+    /// The leader passes every response of a learner to Raft.
+    BelievedLearner,
     /// One update of the in-memory projection is skipped.
     StaleProjection,
     /// A leader sends its latest applied entry with a request, and the receiver raises the request's commit index to it.
@@ -114,6 +116,7 @@ impl Defect {
             Self::UnveiledResidents => "unveiled-residents",
             Self::FencesProduction => "fences-production",
             Self::UndrainedRemoval => "undrained-removal",
+            Self::BelievedLearner => "believed-learner",
             Self::StaleProjection => "stale-projection",
             Self::CommitFromMark => "commit-from-mark",
             Self::CommitFromEarlierMark => "commit-from-earlier-mark",

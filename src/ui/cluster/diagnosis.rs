@@ -375,7 +375,7 @@ pub fn is_disk_low(node: &NodeStatus) -> bool {
 
 /// The problem of a node, if it has one.
 pub fn trouble(node: &NodeStatus) -> Option<Trouble> {
-    let free = (node.disk_free_bytes * 100).checked_div(node.disk_size_bytes);
+    let free = node.disk_free_bytes.saturating_mul(100).checked_div(node.disk_size_bytes);
     match node.state() {
         NodeState::Unspecified => Some(Trouble::Silent),
         NodeState::Waiting => Some(Trouble::Emptied),

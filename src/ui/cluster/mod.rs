@@ -4,6 +4,8 @@ pub mod advice;
 pub mod backup;
 pub mod certificates;
 pub mod diagnosis;
+#[doc(hidden)]
+pub mod restriction;
 pub mod status;
 pub mod upgrade;
 

@@ -133,7 +133,8 @@ pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) 
             write!(text, "\n{line}").expect("a string takes it");
         }
     }
-    if let Some(remark) = Upgrade::of(&nodes).and_then(|upgrade| upgrade.remark()) {
+    let upgrade = Upgrade::of(&nodes).and_then(|upgrade| upgrade.remark());
+    for remark in super::restriction::remarks(&nodes).into_iter().chain(upgrade) {
         write!(text, "\n{}", folded(&remark)).expect("a string takes it");
     }
     text

@@ -8,7 +8,7 @@ use std::time::Instant;
 use dancu_client::{Certificates, Client, ClientOptions};
 use dancu_domain::population::Population;
 use dancu_lists::import;
-use dancu_proto::cluster::NodeState;
+use dancu_proto::cluster::{NodeAssignment, NodeState, RestrictRequest};
 use dancu_proto::registry::claim::Value as ClaimValue;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
@@ -49,6 +49,14 @@ impl Demo {
     pub async fn form(&mut self, narrator: &mut Narrator) -> Result<(), Failure> {
         narrator.step("Three central nodes form a cluster, two provincial nodes join it")?;
         self.clients = bootstrap::form(&mut self.fleet, TIMEOUT).await?;
+        // The demo's agency covers the whole country, so it must be named. an-giang refers its writes to the central nodes.
+        for (node, province, agencies) in
+            [("ha-noi", "01", vec!["demo".to_owned()]), ("an-giang", "91", Vec::new())]
+        {
+            let (node, provinces) = (node.to_owned(), vec![province.to_owned()]);
+            self.clients[0].assign_node(NodeAssignment { node, provinces, agencies, backup: false }).await?;
+        }
+        self.clients[0].restrict(RestrictRequest::default()).await?;
         let status = self.clients[0].status(false).await?;
         narrator.say(&status_text(&status.cluster_id, &status.nodes))?;
         let leaders = status.nodes.iter().filter(|node| node.state() == NodeState::Leader).count();

@@ -12,3 +12,5 @@ audit-agency-respelled = --by-agency: searched for the agency { $agency }
 audit-agency-unknown = nothing was found, but no agency has the ID "{ $agency }": check --by-agency
 audit-period-empty = nothing can be found, because --from is not before --until
 audit-officer-unmatched = nothing was found for the officer "{ $officer }". --by-officer must be exactly the staff ID, without the name, or exactly the text that the requests stated
+audit-via-unknown = this node runs an earlier release, which cannot search with --via
+audit-unattributed = NOT LISTED: writes whose records name no node, as before cluster version 6: { $count }

@@ -12,3 +12,5 @@ audit-agency-respelled = --by-agency: đã tìm theo cơ quan { $agency }
 audit-agency-unknown = không tìm thấy kết quả, nhưng không có cơ quan nào mang mã "{ $agency }": hãy kiểm tra --by-agency
 audit-period-empty = không thể có kết quả, vì `--from` không sớm hơn `--until`
 audit-officer-unmatched = không tìm thấy kết quả cho cán bộ "{ $officer }". --by-officer phải đúng là mã cán bộ, không kèm họ tên, hoặc đúng nội dung tự khai trong yêu cầu
+audit-via-unknown = nút này chạy bản phát hành cũ, không tìm được theo --via
+audit-unattributed = CHƯA LIỆT KÊ: số lần ghi không nêu nút tiếp nhận, như trước phiên bản cụm 6: { $count }

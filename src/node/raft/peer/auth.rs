@@ -27,6 +27,8 @@ const INCARNATION: &str = "dancu-incarnation";
 /// The newest incarnation of the receiver known to the sender.
 const REMEMBERED: &str = "dancu-remembered";
 
+/// In `Admin`: the operator, as an encoded `Sender`.
+pub(super) const SENDER: &str = "dancu-sender-bin";
 /// The id of the only group.
 const GROUP_ID: &str = "0";
 
@@ -101,6 +103,14 @@ pub fn claimed(metadata: &MetadataMap) -> Claimed {
     Claimed { caller: id(INCARNATION), receiver: id(REMEMBERED) }
 }
 
+/// The name in the connection's certificate; `None` without TLS.
+pub(super) fn certified_name(extensions: &Extensions) -> Option<&str> {
+    match &extensions.get::<Shown<TcpConnectInfo>>()?.holder {
+        Principal::Node(name) => Some(name),
+        _ => None,
+    }
+}
+
 /// Checks that the connection's certificate belongs to the node that the call claims to come from. Without TLS (`secure` is
 /// false) there is no certificate to check.
 ///
@@ -126,6 +136,7 @@ pub fn check_holder(extensions: &Extensions, secure: bool, from: &Member) -> Res
 ///
 /// # Errors
 /// `PERMISSION_DENIED`.
+#[deprecated = "a node authorizes its peers itself"]
 pub fn check_stranger(extensions: &Extensions, secure: bool, members: &[Member]) -> Result<(), Status> {
     if !secure {
         return Ok(());
@@ -183,13 +194,6 @@ mod tests {
         assert!(check(&metadata, &identity("c", 2)).is_err());
     }
 
-    fn extensions_of(node: &str) -> Extensions {
-        let mut extensions = Extensions::new();
-        let connection = TcpConnectInfo { local_addr: None, remote_addr: None };
-        extensions.insert(Shown { holder: Principal::node(node), connection });
-        extensions
-    }
-
     #[test]
     fn certificate_must_belong_to_the_sender() {
         let member = Member { node_id: 1, name: "central-1".to_owned(), ..Member::default() };
@@ -202,13 +206,7 @@ mod tests {
             check_holder(&extensions, true, &member)
         };
         shown(Principal::node("central-1")).unwrap();
-        let province =
-            Member { name: "province-1".to_owned(), role: NodeRole::Provincial.into(), ..member.clone() };
-        let members = [member.clone(), province];
-        check_stranger(&extensions_of("province-1"), true, &members).unwrap_err();
-        check_stranger(&extensions_of("central-1"), true, &members).unwrap();
-        check_stranger(&extensions_of("central-9"), true, &members).unwrap();
-        check_stranger(&Extensions::new(), true, &[]).unwrap_err();
+
         let refused = shown(Principal::node("central-2")).unwrap_err();
         assert_eq!(refused.code(), tonic::Code::PermissionDenied);
         assert!(refused.message().contains("central-1") && refused.message().contains("central-2"));

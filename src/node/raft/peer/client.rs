@@ -14,15 +14,17 @@ use dancu_proto::peer::{
     IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest, ReadAuditExcerptRequest,
     ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
 };
-use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Command, Reply};
+use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Command, Reply, Sender};
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::time::Instant;
+use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 
 use crate::raft::clocks::Clocks;
 use crate::raft::error::ProposeError;
 use crate::raft::levels::Offers;
+use crate::raft::peer::auth;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, Me, To};
 use crate::raft::peer::chunk_size::ChunkSize;
 use crate::raft::peer::forward::Forwarder;
@@ -30,6 +32,7 @@ pub use crate::raft::peer::forward::{LEADER_HINT, refusal};
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::round_trip::RoundTrips;
 use crate::raft::stall::LastResponse;
+use crate::raft::trust::responses::Promotions;
 
 /// Timeout for a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
@@ -52,6 +55,7 @@ pub struct PeerCalls {
     pub offers: Offers,
     /// The voters' clocks, from their responses.
     pub clocks: Clocks,
+    pub(in crate::raft) promotions: Promotions,
 }
 
 /// The connections to a peer, and idle streams kept for the next request.
@@ -105,6 +109,7 @@ impl PeerCalls {
             last_responses: Mutex::default(),
             offers: Offers::default(),
             clocks: Clocks::default(),
+            promotions: Promotions::default(),
         }
     }
 
@@ -146,6 +151,13 @@ impl PeerCalls {
     /// When the member's address is invalid.
     pub fn urgent(&self, member: &Member) -> Result<Client, Status> {
         self.with(member, |peer| peer.urgent.clone())
+    }
+
+    /// Closes the connections to removed members and former addresses.
+    pub(in crate::raft) fn retain(&self, members: &[(Member, bool)]) {
+        self.peers.lock().retain(|(id, address), _| {
+            members.iter().any(|(it, _)| it.node_id == *id && it.peer_address == *address)
+        });
     }
 
     /// The round-trip times to the responding voters, in ascending order.
@@ -201,7 +213,7 @@ impl PeerCalls {
         };
         if let Ok((answer, _)) = &asked {
             self.clocks.record(voter.node_id, answer.clock_ms);
-            self.last_responses.lock().insert(voter.node_id, LastResponse::new(voter.node_id, answer));
+            self.last_responses.lock().insert(voter.node_id, LastResponse::new(answer));
         }
         self.with(voter, |peer| {
             if is_open && asked.is_ok() {
@@ -248,7 +260,19 @@ impl PeerCalls {
         request: AdminRequest,
         timeout: Duration,
     ) -> Result<AdminResponse, Status> {
-        let request = timed(request, timeout);
+        self.admin_as(leader, request, &Sender::default(), timeout).await
+    }
+
+    /// Like [`PeerCalls::admin`], and names the operator for the audit trail.
+    pub(in crate::raft) async fn admin_as(
+        &self,
+        leader: &Member,
+        request: AdminRequest,
+        by: &Sender,
+        timeout: Duration,
+    ) -> Result<AdminResponse, Status> {
+        let mut request = timed(request, timeout);
+        request.metadata_mut().insert_bin(auth::SENDER, MetadataValue::from_bytes(&by.encode_to_vec()));
         Ok(self.to(leader)?.admin(request).await?.into_inner())
     }
 
@@ -372,11 +396,22 @@ impl PeerCalls {
 /// # Errors
 /// The call's status; `ALREADY_EXISTS` when the node has another identity.
 pub async fn adopt(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Status> {
+    adopt_among(me, to, cluster_id, Vec::new()).await
+}
+
+/// Like [`adopt`], for a cluster with these provincial members.
+pub(in crate::raft) async fn adopt_among(
+    me: &Me,
+    to: To<'_>,
+    cluster_id: &str,
+    provincial_names: Vec<String>,
+) -> Result<AdoptResponse, Status> {
     let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
     let lineage = (to.id != 0 && !me.lineage.forks.is_empty()).then(|| me.lineage.as_ref().clone());
     let limit = if to.id == 0 { STRANGER_TIMEOUT } else { ADOPT_TIMEOUT };
-    let request = timed(AdoptRequest { cluster_id: cluster_id.to_owned(), node_id: to.id, lineage }, limit);
-    Ok(client.adopt(request).await?.into_inner())
+    let request =
+        AdoptRequest { cluster_id: cluster_id.to_owned(), node_id: to.id, lineage, provincial_names };
+    Ok(client.adopt(timed(request, limit)).await?.into_inner())
 }
 
 /// Tells a node that a recovered cluster has replaced its own. The receiver belongs to a different cluster, so it does not check

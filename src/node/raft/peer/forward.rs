@@ -118,6 +118,7 @@ pub(super) fn answer_of(result: Result<Reply, ProposeError>) -> Answer {
         Err(ProposeError::Overloaded) => Answer::Overloaded(Blank {}),
         Err(ProposeError::TooNew) => Answer::TooNew(Blank {}),
         Err(ProposeError::InDoubt(why)) => Answer::InDoubt(why),
+        Err(ProposeError::Denied(why)) => Answer::Denied(why),
         Err(ProposeError::Unknown(why) | ProposeError::Stopped(why)) => Answer::Unknown(why),
     }
 }
@@ -129,6 +130,7 @@ fn result_of(answer: Option<Answer>) -> Result<Reply, ProposeError> {
         Some(Answer::Overloaded(_)) => ProposeError::Overloaded,
         Some(Answer::TooNew(_)) => ProposeError::TooNew,
         Some(Answer::InDoubt(why)) => ProposeError::InDoubt(why),
+        Some(Answer::Denied(why)) => ProposeError::Denied(why),
         Some(Answer::Unknown(why)) => unanswered(&why),
         None => ProposeError::Unknown("a response without a reply".to_owned()),
     })
@@ -142,6 +144,7 @@ fn refused(status: &Status) -> ProposeError {
         Code::FailedPrecondition if stated => ProposeError::NotLeader(hint()),
         Code::ResourceExhausted if stated => ProposeError::Overloaded,
         Code::Unimplemented if stated => ProposeError::TooNew,
+        Code::PermissionDenied if stated => ProposeError::Denied(status.message().to_owned()),
         Code::Unavailable if stated => ProposeError::InDoubt(status.message().to_owned()),
         _ => unanswered(status.message()),
     }
@@ -168,6 +171,7 @@ pub fn refusal(error: &ProposeError) -> Status {
             stated(Status::unimplemented("the command has fields that this version does not know"))
         }
         ProposeError::InDoubt(why) => stated(Status::unavailable(why.clone())),
+        ProposeError::Denied(why) => stated(Status::permission_denied(why.clone())),
         ProposeError::Unknown(why) => Status::aborted(why.clone()),
         ProposeError::Stopped(why) => Status::unavailable(why.clone()),
     }

@@ -29,7 +29,7 @@
 //!
 //! If `peer_tls` is configured, each connection uses mutual TLS (`dancu_runtime::tls`). The connecting node checks that the
 //! certificate belongs to the member that it meant to call. The receiver checks that each call comes from the member whose
-//! certificate authenticated the connection.
+//! certificate authenticated the connection, and `crate::raft::trust` decides what that member may do.
 
 pub mod append;
 pub mod auth;

@@ -10,6 +10,7 @@
 //!
 //! openraft never cancels a request in flight, not even when it stops. Timeouts and shutdown are therefore enforced here.
 
+use std::collections::VecDeque;
 use std::future::Future;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -30,6 +31,7 @@ use openraft::raft::{
     AppendEntriesRequest, AppendError, SnapshotResponse, TransferLeaderError, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
+use parking_lot::Mutex;
 use prost::Message;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
@@ -45,6 +47,7 @@ use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::snapshot::{Transfer, pace_for};
 use crate::raft::peer::stream_end::{RESPONSE_TIMEOUT, too_far_behind, until_aborted, with_response_limit};
 use crate::raft::peer::{commit_piggyback, mark};
+use crate::raft::trust::responses::{ResponseCheck, Sent};
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
 use dancu_store::storage::state::Snapshot;
 use dancu_store::testing::defect::{self, Defect};
@@ -61,7 +64,8 @@ impl NetworkFactory {
         let client = channel::client(parts.calls.me(), To::member(target, node), KEEP_ALIVE)
             .map_err(|e| e.to_string());
         let urgent = parts.calls.urgent(node).map_err(|status| status.message().to_owned());
-        Network { target, client, urgent, appends, kept: None, parts: parts.clone() }
+        let check = ResponseCheck::new(target, node);
+        Network { target, client, urgent, appends, kept: None, check, parts: parts.clone() }
     }
 }
 
@@ -104,6 +108,7 @@ pub struct Network {
     appends: Appends,
     /// The stream kept open between heartbeats.
     kept: Option<PersistentStream<peer::AppendRequest, peer::AppendResponse>>,
+    check: ResponseCheck,
     parts: Parts,
 }
 
@@ -145,23 +150,25 @@ impl Network {
         #[cfg(test)]
         let requests = requests.then(hooks::sending);
         let sent = Arc::new(AtomicU64::new(0));
-        let (counted, parts) = (sent.clone(), self.parts.clone());
+        let unanswered = Arc::new(Mutex::new(VecDeque::new()));
+        let (counted, queue, parts) = (sent.clone(), unanswered.clone(), self.parts.clone());
         let requests = requests.map(move |request| {
             counted.fetch_add(1, Ordering::Relaxed);
+            queue.lock().push_back(Sent::entries(&request));
             marked_request(&request, &parts)
         });
         let answers =
             limited(RESPONSE_TIMEOUT, &self.parts.stopping, answered(client.append(requests))).await?;
-        let (incarnations, calls, target) =
-            (self.parts.incarnations.clone(), self.parts.calls.clone(), self.target);
+        let (check, parts, target) = (self.check, self.parts.clone(), self.target);
         let answers = answers.map(move |answer| {
             let answer = answer.map_err(|status| failed(&status))?;
-            calls.offers.record(target, answer.level);
-            append_answer(answer).inspect(|answer| {
-                if let Ok(Some(id)) = answer {
-                    incarnations.acknowledged(target, vote, convert::log_id(id));
-                }
-            })
+            parts.calls.offers.record(target, answer.level);
+            let (answer, sent) = (append_answer(answer)?, unanswered.lock().pop_front());
+            check.append(&parts, sent, &answer)?;
+            if let Ok(Some(id)) = &answer {
+                parts.incarnations.acknowledged(target, vote, convert::log_id(id));
+            }
+            Ok(answer)
         });
         let answers =
             until_aborted(with_response_limit(answers, sent), self.parts.catching_up.aborted(target));
@@ -172,7 +179,7 @@ impl Network {
     async fn heartbeat(&mut self, request: AppendEntriesRequest<TypeConfig>) -> AppendResult {
         #[cfg(test)]
         let request = hooks::sending(request).await;
-        let keep_from = self.parts.catching_up.kept_from();
+        let (sent, keep_from) = (Sent::heartbeat(&request), self.parts.catching_up.kept_from());
         let request = peer::AppendRequest { keep_from, ..marked_request(&request, &self.parts) };
         let exchanged = match self.kept.take() {
             Some(stream) => stream.exchange(request).await,
@@ -184,6 +191,7 @@ impl Network {
         let (answer, stream) = exchanged.map_err(|status| failed(&status))?;
         self.parts.calls.offers.record(self.target, answer.level);
         let answer = append_answer(answer)?;
+        self.check.append(&self.parts, Some(sent), &answer)?;
         if answer.is_ok() {
             // After a rejection the peer closes its side, so only a successful stream is kept.
             self.kept = Some(stream);
@@ -219,7 +227,9 @@ async fn limited<T>(
 /// Converts a failed call for openraft, which backs off from an unreachable node and retries at once after other errors.
 fn failed(status: &Status) -> RPCError<TypeConfig> {
     match status.code() {
-        Code::Unavailable | Code::FailedPrecondition => RPCError::Unreachable(Unreachable::new(status)),
+        Code::Unavailable | Code::FailedPrecondition | Code::PermissionDenied => {
+            RPCError::Unreachable(Unreachable::new(status))
+        }
         _ => RPCError::Network(NetworkError::new(status)),
     }
 }
@@ -388,9 +398,14 @@ impl NetSnapshot<TypeConfig> for Network {
             closed = cancel => Err(StreamingError::Closed(closed)),
             () = aborted.cancelled() => Err(StreamingError::Unreachable(too_far_behind())),
             sent = sending => match sent.unwrap_or_else(|ended| Err(Status::internal(ended.to_string()))) {
-                Ok(vote) => {
-                    self.parts.catching_up.installed(self.target, &snapshot);
-                    Ok(SnapshotResponse::new(convert::raft_vote(&vote)))
+                Ok(theirs) => {
+                    let theirs = convert::raft_vote(&theirs);
+                    if theirs == vote {
+                        self.parts.catching_up.installed(self.target, &snapshot);
+                    } else {
+                        self.check.require_voter(&self.parts)?;
+                    }
+                    Ok(SnapshotResponse::new(theirs))
                 }
                 Err(status) => Err(failed(&status).into()),
             },

@@ -26,7 +26,8 @@ impl Progress {
     pub fn new(manifest: &SnapshotManifest, have: &[u64]) -> Self {
         let index = manifest.applied.as_ref().and_then(|applied| applied.log_id).map_or(0, |id| id.index);
         let total = manifest.files.iter().map(|file| file.size).sum();
-        Self { index, total, have: have.iter().sum(), said: Instant::now() }
+        let have = manifest.files.iter().zip(have).map(|(file, have)| file.size.min(*have)).sum();
+        Self { index, total, have, said: Instant::now() }
     }
 
     /// Adds received bytes. True when a log line is due.

@@ -18,6 +18,7 @@ use futures::future::ready;
 use futures::{Stream, StreamExt, TryStreamExt};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::{AppendError, AppendResult, TransferLeaderRequest};
+use prost::Message;
 use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
@@ -34,7 +35,7 @@ use dancu_proto::peer::{
     ReadAuditResponse, ReadIndexRequest, ReadIndexResponse, SendSnapshotResponse, SnapshotChunk,
     TransferLeaderResponse, VoteRequest, VoteResponse, append_response, snapshot_chunk,
 };
-use dancu_proto::store::SnapshotManifest;
+use dancu_proto::store::{Sender, SnapshotManifest};
 use dancu_runtime::cork::Corked;
 use dancu_runtime::machine::Connection;
 
@@ -44,7 +45,6 @@ use crate::raft::convert::{self, Malformed};
 use crate::raft::error::Error;
 #[cfg(test)]
 use crate::raft::hooks;
-use crate::raft::identify::Admitted;
 use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::peer::append::{Reader, Refusals};
@@ -52,6 +52,7 @@ use crate::raft::peer::channel::MAX_MESSAGE_BYTES;
 use crate::raft::peer::progress::Progress;
 use crate::raft::peer::{auth, snapshot};
 use crate::raft::replica::Replica;
+use crate::raft::trust::{self, Rpc, Rule, Standing};
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
 use crate::tasks::{audit_copies, draining};
 use dancu_store::storage::error::StorageError;
@@ -191,7 +192,7 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
-        let (replica, from) = self.admit_central(&request)?.verified().await?;
+        let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::Append, &request).await?;
         let (receiver, backlog) = (replica.clone(), self.backlog.clone());
         let requests = request.into_inner().and_then(move |request| {
             let (receiver, backlog) = (receiver.clone(), backlog.clone());
@@ -246,7 +247,7 @@ impl Peer for PeerService {
     }
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.verified().await?;
+        let (replica, _) = self.admit(Rpc::Vote, &request).await?;
         let response =
             replica.raft.vote(raft_vote_request(&replica, request.get_ref())?).await.map_err(fatal)?;
         #[cfg(test)]
@@ -259,7 +260,7 @@ impl Peer for PeerService {
     }
 
     async fn pre_vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.verified().await?;
+        let (replica, _) = self.admit(Rpc::PreVote, &request).await?;
         let response =
             replica.raft.pre_vote(raft_vote_request(&replica, request.get_ref())?).await.map_err(fatal)?;
         Ok(vote_response(&response))
@@ -269,7 +270,7 @@ impl Peer for PeerService {
         &self,
         request: Request<dancu_proto::peer::TransferLeaderRequest>,
     ) -> Result<Response<TransferLeaderResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.verified().await?;
+        let (replica, _) = self.admit(Rpc::TransferLeader, &request).await?;
         let message = request.get_ref();
         let from = convert::required_vote(message.from_leader.as_ref()).map_err(|e| malformed(&e))?;
         let last = message.last_log_id.as_ref().map(convert::raft_log_id);
@@ -283,7 +284,7 @@ impl Peer for PeerService {
         &self,
         request: Request<OfferSnapshotRequest>,
     ) -> Result<Response<OfferSnapshotResponse>, Status> {
-        let (replica, from) = self.admit_central(&request)?.verified().await?;
+        let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::OfferSnapshot, &request).await?;
         let OfferSnapshotRequest { vote, manifest } = request.into_inner();
         let vote = convert::required_vote(vote.as_ref()).map_err(|e| malformed(&e))?;
         if vote < replica.raft.metrics().borrow_watched().vote {
@@ -320,7 +321,7 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<SnapshotChunk>>,
     ) -> Result<Response<SendSnapshotResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.verified().await?;
+        let (replica, _) = self.admit(Rpc::SendSnapshot, &request).await?;
         let mut chunks = request.into_inner();
         let Some(snapshot_chunk::Part::Start(start)) = chunks.message().await?.and_then(|first| first.part)
         else {
@@ -360,7 +361,7 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<ReadIndexRequest>>,
     ) -> Result<Response<Self::ReadIndexStream>, Status> {
-        let (replica, from) = self.admit_member(&request)?.verified().await?;
+        let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::ReadIndex, &request).await?;
         let requests = request.into_inner().take_until(self.end.clone().cancelled_owned());
         let answers = requests.then(move |asked| {
             let replica = replica.clone();
@@ -375,7 +376,7 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<ConfirmRequest>>,
     ) -> Result<Response<Self::ConfirmStream>, Status> {
-        let (replica, from) = self.admit_member(&request)?.verified().await?;
+        let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::Confirm, &request).await?;
         let requests = request.into_inner().take_until(self.end.clone().cancelled_owned());
         let answers = requests.map(move |asked| reading::confirm(&replica, from, &asked?));
         Ok(Response::new(Box::pin(answers)))
@@ -387,22 +388,27 @@ impl Peer for PeerService {
         &self,
         request: Request<Streaming<ForwardStreamRequest>>,
     ) -> Result<Response<Self::ForwardStreamStream>, Status> {
-        let (replica, from) = self.admit_member(&request)?.verified().await?;
+        let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::ForwardStream, &request).await?;
         let messages = request.into_inner().take_until(self.end.clone().cancelled_owned());
         Ok(Response::new(forwarding::serve(replica, from, messages)))
     }
 
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardResponse>, Status> {
-        let (replica, _) = self.admit_member(&request)?.verified().await?;
-        forwarding::one(&replica, request).await
+        let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::Forward, &request).await?;
+        forwarding::one(&replica, from, request).await
     }
 
     async fn admin(&self, request: Request<AdminRequest>) -> Result<Response<AdminResponse>, Status> {
-        let (replica, _) = self.admit_member(&request)?.verified().await?;
+        let (replica, peer) = self.admit(Rpc::Admin, &request).await?;
+        replica
+            .authorize(&peer, Rule::of_admin(request.get_ref().op.as_ref()))
+            .map_err(Status::permission_denied)?;
         if !replica.leads() {
             return Err(Status::failed_precondition("this node is not the leader"));
         }
-        match replica.lead_admin(request.get_ref()).await {
+        let operator =
+            request.metadata().get_bin(auth::SENDER).and_then(|it| Sender::decode(it.to_bytes().ok()?).ok());
+        match replica.lead_admin(request.get_ref(), &peer.vouching_for(operator)).await {
             Ok(Some(response)) => Ok(Response::new(response)),
             Ok(None) => Err(Status::failed_precondition("this node is no longer the leader")),
             Err(error) => {
@@ -412,10 +418,17 @@ impl Peer for PeerService {
     }
 
     async fn adopt(&self, request: Request<AdoptRequest>) -> Result<Response<AdoptResponse>, Status> {
-        let AdoptRequest { cluster_id, node_id, lineage } = request.into_inner();
+        let is_waiting = self.node.replica().is_err();
+        if !is_waiting {
+            self.authorize(Rpc::Adopt, &request)?;
+        }
+        let AdoptRequest { cluster_id, node_id, lineage, provincial_names } = request.into_inner();
         if node_id != 0 {
             let adopted = self.node.join(cluster_id, node_id, lineage.unwrap_or_default()).await;
             adopted.map_err(|error| Status::already_exists(error.to_string()))?;
+            if is_waiting && let Ok(replica) = self.node.replica() {
+                replica.trust.provincial_names.get_or_init(|| provincial_names);
+            }
         }
         let (cluster_id, node_id) =
             self.node.identity.get().map(|it| (it.cluster_id.clone(), it.node_id)).unwrap_or_default();
@@ -434,7 +447,7 @@ impl Peer for PeerService {
         &self,
         request: Request<HoldLevelRequest>,
     ) -> Result<Response<HoldLevelResponse>, Status> {
-        let (replica, from) = self.admit_member(&request)?.verified().await?;
+        let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::HoldLevel, &request).await?;
         let hold = request.into_inner().hold;
         tracing::info!(from, hold, "an operator holds or releases the cluster version");
         let level = replica.hold_level(hold).await.map_err(fatal)?;
@@ -445,7 +458,7 @@ impl Peer for PeerService {
         &self,
         request: Request<ReadAuditRequest>,
     ) -> Result<Response<ReadAuditResponse>, Status> {
-        let (replica, from) = self.admit_member(&request)?.verified().await?;
+        let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::ReadAudit, &request).await?;
         audit_copies::read_own(&replica, from, request.into_inner()).await.map(Response::new)
     }
 
@@ -453,7 +466,7 @@ impl Peer for PeerService {
         &self,
         request: Request<ListAuditLogsRequest>,
     ) -> Result<Response<ListAuditLogsResponse>, Status> {
-        let (replica, _) = self.admit_member(&request)?.verified().await?;
+        let (replica, _) = self.admit(Rpc::ListAuditLogs, &request).await?;
         Ok(Response::new(ListAuditLogsResponse { logs: audit_copies::list(&replica).await? }))
     }
 
@@ -461,14 +474,14 @@ impl Peer for PeerService {
         &self,
         request: Request<ReadAuditExcerptRequest>,
     ) -> Result<Response<ReadAuditExcerptResponse>, Status> {
-        let (replica, _) = self.admit_member(&request)?.verified().await?;
+        let (replica, _) = self.admit(Rpc::ReadAuditExcerpt, &request).await?;
         let ReadAuditExcerptRequest { node_id, from, max_bytes } = request.into_inner();
         let excerpt = audit_copies::read(&replica, node_id, from, max_bytes).await?;
         Ok(Response::new(ReadAuditExcerptResponse { excerpt: Some(excerpt) }))
     }
 
     async fn drain(&self, request: Request<DrainRequest>) -> Result<Response<DrainResponse>, Status> {
-        let (replica, _) = self.admit_central(&request)?.verified().await?;
+        let (replica, _) = self.admit(Rpc::Drain, &request).await?;
         Ok(Response::new(DrainResponse { logs: draining::stop_serving(&replica).await? }))
     }
 
@@ -476,16 +489,17 @@ impl Peer for PeerService {
         &self,
         request: Request<IdentifyRequest>,
     ) -> Result<Response<IdentifyResponse>, Status> {
-        let Admitted { replica, from, claimed } = self.admit_to_any(&request)?;
-        replica.handle_identify(from, claimed, request.into_inner()).await.map(Response::new)
+        let (replica, peer) = self.authorize(Rpc::Identify, &request)?;
+        let claimed = auth::claimed(request.metadata());
+        replica.handle_identify(&peer, claimed, request.into_inner()).await.map(Response::new)
     }
 
     async fn node_status(
         &self,
         request: Request<NodeStatusRequest>,
     ) -> Result<Response<NodeStatusResponse>, Status> {
-        if let Ok(replica) = self.node.replica() {
-            auth::check(request.metadata(), &replica.identity)?;
+        if self.node.replica().is_ok() {
+            self.authorize(Rpc::NodeStatus, &request)?;
         }
         Ok(Response::new(NodeStatusResponse { status: Some(self.node.status()) }))
     }
@@ -494,19 +508,20 @@ impl Peer for PeerService {
         &self,
         request: Request<AnnounceRequest>,
     ) -> Result<Response<AnnounceResponse>, Status> {
-        let (replica, from, known) = self.admit_former(&request)?;
-        match request.into_inner().member {
-            Some(member) if !known.retired => replica.handle_announcement(from, member),
-            _ => {}
+        let (replica, peer) = self.authorize(Rpc::Announce, &request)?;
+        replica.in_service().map_err(|error| not_ready(&error))?;
+        let removed = peer.standing == Standing::Removed;
+        if let Some(member) = request.into_inner().member.filter(|_| !removed) {
+            replica.handle_announcement(peer.id, member);
         }
-        Ok(Response::new(AnnounceResponse { removed: known.retired }))
+        Ok(Response::new(AnnounceResponse { removed }))
     }
 
     async fn fence(&self, request: Request<FenceRequest>) -> Result<Response<FenceResponse>, Status> {
         // A node that waits for a cluster has no cluster that could have been replaced.
         let Ok(replica) = self.node.replica() else { return Ok(Response::new(FenceResponse::default())) };
         if request.get_ref().cluster_id != replica.identity.cluster_id {
-            self.check_central(replica, &request)?;
+            self.authorize(Rpc::Fence, &request)?;
         }
         let refused = replica.handle_fence(request.into_inner()).await?;
         Ok(Response::new(FenceResponse { refused }))

@@ -111,8 +111,12 @@ impl Proposer {
     /// # Errors
     /// `NotLeader`, `Unknown`, `Stopped`.
     pub async fn propose_own(&self, op: impl Into<Option<Op>>) -> Result<Reply, ProposeError> {
-        let (reply, answer) = oneshot::channel();
-        let submission = Command { op: op.into(), ..Command::default() }.into();
+        self.propose_unshed(Command { op: op.into(), ..Command::default() }).await
+    }
+
+    /// Like [`Proposer::propose_own`], for a whole command.
+    pub(super) async fn propose_unshed(&self, command: Command) -> Result<Reply, ProposeError> {
+        let ((reply, answer), submission) = (oneshot::channel(), command.into());
         self.queue
             .send(QueuedCommand { submission, reply, place: None, progress: Progress::default() })
             .await

@@ -6,6 +6,7 @@ use dancu_domain::command::entropy_bytes;
 use dancu_proto::store::Command;
 use dancu_proto::store::command::Op;
 use prost::Message;
+use tokio::sync::OwnedSemaphorePermit;
 
 /// Enough for most encoded writes. Computing the exact length would traverse every record once more.
 const WRITE_BYTES: usize = 768;
@@ -20,6 +21,8 @@ pub struct Submission {
     pub(in crate::raft) may_shed: bool,
     /// True for a compaction, and for an empty command, whose entry may raise the cluster version.
     pub(super) needs_own_entry: bool,
+    /// The forwarding node's share of the queue, which is held as long as the command is queued.
+    pub(in crate::raft) share: Option<OwnedSemaphorePermit>,
 }
 
 impl Submission {
@@ -40,6 +43,7 @@ impl Submission {
             ),
             needs_own_entry: matches!(command.op, Some(Op::CompactHistory(_)) | None),
             decoded: Some(command),
+            share: None,
         }
     }
 
@@ -54,7 +58,7 @@ impl Submission {
 
     /// The submission for one attempt, which gets the decoded command.
     pub(in crate::raft) fn for_attempt(&mut self) -> Self {
-        Self { encoded: self.encoded.clone(), decoded: self.decoded.take(), ..*self }
+        Self { encoded: self.encoded.clone(), decoded: self.decoded.take(), share: None, ..*self }
     }
 
     /// The command and its encoding, with as many new random bytes as deciding it needs. This is the only source of randomness for

@@ -50,9 +50,8 @@ impl Call {
         &self,
         mut command: Box<Command>,
     ) -> impl Future<Output = Result<(reply::Reply, u64), Status>> {
-        let is_request = matches!(command.op, Some(Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_)));
-        if is_request || !command.writes().is_empty() {
-            command.sender = Some(self.connection.sender(self.method));
+        if !matches!(command.op, Some(Op::CheckWrite(_))) {
+            command.sender = Some(self.shared.sender(&self.connection, self.method));
         }
         self.applied(command).map(|applied| {
             let Reply { reply, revision } = with_message_ids(self.hide_uids(applied?));
@@ -65,6 +64,7 @@ impl Call {
     }
 
     async fn applied(&self, mut command: Box<Command>) -> Result<Reply, Status> {
+        self.shared.check_forwarding(&command)?;
         let audit = WriteAudit::of(&command);
         self.shared.record_gateway(self.method, &self.connection, &audit)?;
         let charge = self.check_budgets(&mut command).await;
@@ -78,7 +78,7 @@ impl Call {
                 let deadline = self.deadline;
                 let writing = tokio::spawn(trace::inherit(async move {
                     let written = until(deadline, submit(&shared.node, &mut command, deadline)).await;
-                    let written = written.and_then(|written| charge.settle(written));
+                    let written = written.and_then(|written| shared.unless_referred(charge.settle(written)?));
                     shared.record_write(
                         method,
                         &connection,
@@ -94,6 +94,7 @@ impl Call {
             // `submit` enforces the deadline itself, so a second timer is unnecessary.
             Ok(charge) => charge.settle(submit(&self.shared.node, &mut command, self.deadline).await),
         };
+        let written = written.and_then(|reply| self.shared.unless_referred(reply));
         let asked = written
             .as_ref()
             .ok()
@@ -150,7 +151,7 @@ impl Call {
         command: Command,
     ) -> Result<Option<reply::Reply>, Status> {
         // Boxed, because a write's future is large and would enlarge the future of every lookup, although most lookups never write.
-        Ok(self.within(Box::pin(self.shared.node.write(command, self.deadline))).await?.reply)
+        self.in_time(Box::pin(self.shared.commit_charge(command, self.deadline))).await?
     }
 
     /// As [`Call::write_internal`], with the default deadline instead of this call's.
@@ -162,11 +163,8 @@ impl Call {
         command: Command,
     ) -> BoxFuture<'static, Result<Option<reply::Reply>, Status>> {
         let deadline = Instant::now() + Duration::from_millis(self.shared.limits.default_deadline_ms);
-        let node = self.shared.node.clone();
-        Box::pin(async move {
-            let written = until(deadline, node.write(command, deadline)).await?;
-            Ok(written?.reply)
-        })
+        let shared = self.shared.clone();
+        Box::pin(async move { until(deadline, shared.commit_charge(command, deadline)).await? })
     }
 
     /// If the caller is an authenticated agency, checks its guess budget, charges its quota, and marks the command as requiring

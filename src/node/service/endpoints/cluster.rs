@@ -6,14 +6,15 @@ use std::sync::Arc;
 
 use dancu_messages::api;
 use dancu_proto::cluster::{
-    AddNodeResponse, ConfirmRecoveryRequest, ConfirmRecoveryResponse, DigestRequest, DigestResponse,
-    EndedCluster, InitRequest, InitResponse, MoveNodeResponse, PromoteResponse, RaiseLevelResponse,
-    ReadRecoveryRequest, ReadRecoveryResponse, RotateReceiptKeyResponse, StatusRequest, StatusResponse,
-    TransferLeadershipResponse, TriggerSnapshotResponse,
+    AddNodeResponse, AssignNodeResponse, ConfirmRecoveryRequest, ConfirmRecoveryResponse, DigestRequest,
+    DigestResponse, EndedCluster, InitRequest, InitResponse, MoveNodeResponse, PromoteResponse,
+    RaiseLevelResponse, ReadRecoveryRequest, ReadRecoveryResponse, RestrictResponse,
+    RotateReceiptKeyResponse, StatusRequest, StatusResponse, TransferLeadershipResponse,
+    TriggerSnapshotResponse,
 };
 use dancu_proto::peer::admin_request::Op;
 use dancu_proto::peer::{AdminRequest, AdminResponse};
-use dancu_proto::store::{ConfirmRecovery, command};
+use dancu_proto::store::{ConfirmRecovery, Sender, command};
 use dancu_sha256::hex;
 use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
@@ -21,7 +22,7 @@ use tonic::{Request, Response, Status};
 use super::policy;
 use crate::raft::{Error, Node};
 use crate::service::call::Call;
-use crate::service::{Shared, deadline, status};
+use crate::service::{Shared, deadline, dispatch, referral, status};
 
 service! {
     cluster::cluster_admin_server::ClusterAdmin;
@@ -50,7 +51,18 @@ service! {
     order raise_level(RaiseLevelRequest) -> RaiseLevelResponse = async |order, it| {
         Ok(RaiseLevelResponse { level: order.run_on_leader(Op::Raise(it)).await?.level })
     };
+    order restrict(RestrictRequest) -> RestrictResponse = async |order, it| {
+        Ok(RestrictResponse { restriction: order.run_on_leader(Op::Restrict(it)).await?.restriction })
+    };
+    order assign_node(AssignNodeRequest) -> AssignNodeResponse = async |order, it| {
+        let assignment = status::required(it.assignment, "assignment")?;
+        Ok(AssignNodeResponse { restriction: order.run_on_leader(Op::Assign(assignment)).await?.restriction })
+    };
+    order withdraw_receipt_keys(WithdrawReceiptKeysRequest) -> WithdrawReceiptKeysResponse = async |order, it| {
+        Ok(order.run_on_leader(Op::WithdrawKeys(it)).await?.withdrawn.unwrap_or_default())
+    };
     order hold_level(HoldLevelRequest) -> HoldLevelResponse = async |order, _| {
+        order.check_forwarding(None)?;
         order.within(async { order.node.replica()?.hold_everywhere().await }).await
     };
     order trigger_snapshot(TriggerSnapshotRequest) -> TriggerSnapshotResponse = async |order, _| {
@@ -72,6 +84,7 @@ service! {
 /// An operator's call: the node and the deadline. Unlike a [`Call`], it bypasses admission control.
 pub(super) struct AdminCall {
     node: Arc<Node>,
+    sender: Sender,
     deadline: Instant,
 }
 
@@ -82,16 +95,32 @@ impl Shared {
         serve: impl AsyncFnOnce(&AdminCall, Q) -> Result<A, Status>,
     ) -> Result<Response<A>, Status> {
         let deadline = deadline::of(request.metadata(), &self.limits)?;
-        let order = AdminCall { node: self.node.clone(), deadline };
+        let info = dispatch::info(request.extensions())?;
+        let order = AdminCall {
+            node: self.node.clone(),
+            sender: self.sender(&info.connection, info.method),
+            deadline,
+        };
         serve(&order, request.into_inner()).await.map(Response::new)
     }
 }
 
 impl AdminCall {
+    /// Refers the operator to the voters if they would not accept an operation from this node.
+    fn check_forwarding(&self, op: Option<&Op>) -> Result<(), Status> {
+        let replica = self.node.replica()?;
+        // A removed node has a clearer error.
+        if replica.contact.is_removed() || replica.may_administer(op) {
+            return Ok(());
+        }
+        Err(referral::refer(&self.node, api::NODE_MAY_NOT_ADMINISTER))
+    }
+
     /// Has the leader execute an operation.
     async fn run_on_leader(&self, op: Op) -> Result<AdminResponse, Status> {
+        self.check_forwarding(Some(&op))?;
         let request = AdminRequest { op: Some(op) };
-        let response = self.within(self.node.admin(request, self.deadline)).await?;
+        let response = self.within(self.node.admin_as(request, self.sender.clone(), self.deadline)).await?;
         if response.refused.is_empty() {
             Ok(response)
         } else {

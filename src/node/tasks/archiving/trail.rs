@@ -100,21 +100,22 @@ impl<'a> Sources<'a> {
             })
             .collect();
         let own = (None, audit_copies::list(replica).await);
-        let (mut lists, mut has_central, mut is_old) = (Vec::new(), false, false);
+        let (mut lists, mut has_central, mut why) = (Vec::new(), false, "no central node responds");
         for (member, listed) in [own].into_iter().chain(join_all(asking).await) {
             match listed {
                 Ok(logs) => {
                     has_central |= member.is_some() || is_central;
                     lists.push((member, logs));
                 }
-                Err(status) => is_old |= status.code() == Code::Unimplemented,
+                Err(status) if status.code() == Code::Unimplemented => {
+                    why = "the central nodes run a release that cannot send their audit logs: upgrade them";
+                }
+                Err(status) if status.code() == Code::PermissionDenied => {
+                    why = "this node may not read the audit logs: permit it with `dancu cluster assign --backup`";
+                }
+                Err(_) => {}
             }
         }
-        let why = if is_old {
-            "the central nodes run a release that cannot send their audit logs: upgrade them"
-        } else {
-            "no central node responds"
-        };
         Self { replica, lists, unreached: (!has_central).then(|| why.to_owned()) }
     }
 

@@ -83,6 +83,9 @@ pub(crate) async fn apply_above(
 
 /// The id of the first node of a cluster.
 const FIRST: u64 = 1;
+/// A recovered cluster skips this many terms. A replica that joins it may have seen elections that the survivor missed, and the
+/// leader does not adopt a learner's term.
+const SKIPPED_TERMS: u64 = 100_000;
 
 /// Makes a data directory whose state was built without a log the first node and only voter of a new cluster.
 ///
@@ -311,7 +314,7 @@ impl NewCluster {
     fn take_over(&self, last: Option<LogId>, payloads: Vec<Payload>) -> Result<(), StorageError> {
         let me = self.member.node_id;
         let before = last.map_or(0, |last| last.term).max(self.log.vote().map_or(0, |vote| vote.term));
-        let (term, first) = (before + 1, last.map_or(0, |last| last.index + 1));
+        let (term, first) = last.map_or((before + 1, 0), |last| (before + SKIPPED_TERMS, last.index + 1));
         let entries = payloads.into_iter().zip(first..).map(|(payload, index)| {
             let id = LogId { term, leader_id: me, index };
             let entry = Entry { log_id: Some(id), payload: Some(payload) };

@@ -173,6 +173,35 @@ fn apply(state: &StateStore, at_ms: u64, ops: impl IntoIterator<Item = Op>) {
 }
 
 #[test]
+fn restore_gives_no_node_back_what_was_taken_from_it() {
+    let assign = |provinces: &[&str], backup| {
+        let provinces = provinces.iter().map(|code| (*code).to_owned()).collect();
+        dancu_proto::cluster::NodeAssignment { node: "n".to_owned(), provinces, agencies: Vec::new(), backup }
+    };
+    let (folders, before) =
+        ([(); 2].map(|()| tempfile::tempdir().unwrap()), Op::AssignNode(assign(&["01", "24"], true)));
+    let [earlier, newest] = folders.each_ref().map(|folder| open(folder.path()));
+    apply(&earlier, 5, [before.clone()]);
+    apply(
+        &newest,
+        5,
+        [
+            before,
+            Op::AssignNode(assign(&["01", "79"], false)),
+            Op::Restrict(true),
+            Op::WithdrawReceiptKeys(7),
+        ],
+    );
+    let since = Since::of(&newest, super::super::archive::point(&earlier.applied())).unwrap();
+    assert_eq!(since.carry_into(&earlier).unwrap().withdrawn_policies.len(), 3);
+    let found = earlier.view().policies().restriction().clone();
+    assert_eq!(
+        (found.enabled, found.assignments, found.withdrawn_node_ids),
+        (true, vec![assign(&["01"], false)], vec![7])
+    );
+}
+
+#[test]
 fn changes_after_the_restored_instant_are_applied_again_or_listed() {
     let (folders, [before, after]) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), changes());
     let [earlier, newest] = folders.each_ref().map(|folder| open(folder.path()));

@@ -18,6 +18,7 @@ use dancu_domain::command::{self, Alias, Counters, Effect, View, leads_to};
 use dancu_domain::level;
 use dancu_domain::policy::Policies;
 use dancu_messages::api;
+use dancu_proto::cluster::NodeRole;
 use dancu_proto::error::reject;
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::command::Op;
@@ -157,7 +158,11 @@ impl<'a> EntryBuilder<'a> {
         if by == DecidedBy::EveryNode {
             level::as_released(&mut reply);
         }
-        if self.position.counters.level >= level::VERSION_4 && is_refused_chunk(command, &reply) {
+        // The client repeats a referred request at a central node, with the same request id.
+        let is_referred = matches!(&reply.reply, Some(reply::Reply::Rejected(why)) if why.reason() == ErrorReason::NotReady);
+        if is_referred
+            || (self.position.counters.level >= level::VERSION_4 && is_refused_chunk(command, &reply))
+        {
             return Ok(reply);
         }
         let op_sha256 = op_sha256.to_vec().into();
@@ -201,11 +206,28 @@ impl<'a> EntryBuilder<'a> {
             *next_node_id = (*next_node_id).max(member.node_id.saturating_add(1));
             if self.tables.node(member.node_id)?.is_none() {
                 let name = member.member.as_ref().map(|member| member.name.clone()).unwrap_or_default();
-                self.tables.rows.put(&id_key(member.node_id), &NodeRow { name, retired: false });
+                self.tables.rows.put(&id_key(member.node_id), &NodeRow { name, ..NodeRow::default() });
             }
+        }
+        if self.position.counters.level >= level::VERSION_6 {
+            self.mark_leaving_provinces(membership)?;
         }
         let stored = StoredMembership { log_id: Some(id), membership: Some(membership.clone()) };
         self.position.membership = Some(Arc::new(stored));
+        Ok(())
+    }
+
+    /// Keeps the role of each provincial node that the new membership lacks, so that it cannot pose as a new central node.
+    fn mark_leaving_provinces(&mut self, new: &Membership) -> Result<(), StorageError> {
+        let before = self.position.membership.iter().flat_map(|stored| &stored.membership);
+        for old in before.flat_map(|before| &before.members) {
+            if old.member.as_ref().is_some_and(|member| member.role() == NodeRole::Provincial)
+                && new.members.iter().all(|kept| kept.node_id != old.node_id)
+                && let Some(row) = self.tables.node(old.node_id)?
+            {
+                self.tables.rows.put(&id_key(old.node_id), &NodeRow { was_provincial: true, ..row });
+            }
+        }
         Ok(())
     }
 

@@ -19,3 +19,11 @@ status-encryption = its encryption: { $problem }
 
 upgrade-column-name = name
 upgrade-pending = the cluster is at version { $level } of { $highest }: `dancu cluster upgrade` shows when that is raised and what it waits for
+
+## The limits on provincial nodes. `$what` is always English.
+
+restriction-on = provincial nodes are restricted to their assignments
+restriction-off = provincial nodes are NOT RESTRICTED: each can change policies and members, write for any agency, use up any quota and read all audit logs. `dancu cluster restrict` refuses that
+restriction-would-refuse = would refuse from { $node }: { $what } ({ $count }, last at { $time })
+restriction-refused = refused from { $node }: { $what } ({ $count }, last at { $time })
+restriction-more = and { $count } more, which --json lists

@@ -19,3 +19,11 @@ status-encryption = việc mã hóa của nút: { $problem }
 
 upgrade-column-name = họ và tên
 upgrade-pending = cụm đang ở mức { $level } trên { $highest }: `dancu cluster upgrade` cho biết khi nào lên mức và đang chờ nút nào
+
+## The limits on provincial nodes. `$what` is always English.
+
+restriction-on = các nút cấp tỉnh bị giới hạn trong phạm vi được phân công
+restriction-off = các nút cấp tỉnh CHƯA BỊ GIỚI HẠN: mỗi nút đều có thể đổi chính sách và thành viên, ghi thay mọi cơ quan, dùng hết mọi hạn mức và đọc mọi nhật ký truy cập. `dancu cluster restrict` sẽ ngăn những việc đó
+restriction-would-refuse = sẽ từ chối từ { $node }: { $what } ({ $count } lần, gần nhất lúc { $time })
+restriction-refused = đã từ chối từ { $node }: { $what } ({ $count } lần, gần nhất lúc { $time })
+restriction-more = và { $count } mục khác, xem bằng --json

@@ -1,89 +1,65 @@
-//! Authorizes peer calls by checking the claimed sender against the connection's certificate and the membership.
+//! Identifies the sender of a call, and applies the call's row of the table in `raft::trust`.
 
 use std::sync::Arc;
 
-use dancu_proto::cluster::{Member, NodeRole};
-use dancu_proto::store::NodeRow;
+use dancu_proto::cluster::Member;
 use tonic::{Request, Status};
 
 use super::{PeerService, fatal, not_ready};
-use crate::raft::identify::Admitted;
 use crate::raft::leader;
 use crate::raft::peer::auth;
 use crate::raft::replica::Replica;
+use crate::raft::trust::{Peer, Rpc, Rule, Standing};
 
 impl PeerService {
-    /// Checks that the call is addressed to this node and that this node is serving. Returns the replica and the sender.
-    pub(super) fn admit<T>(&self, request: &Request<T>) -> Result<Admitted, Status> {
-        let admitted = self.admit_to_any(request)?;
-        admitted.replica.in_service().map_err(|error| not_ready(&error))?;
-        Ok(admitted)
+    /// Checks that the sender may make a call, that this node is serving, and that neither runs on a copied data directory.
+    pub(super) fn admit<T>(
+        &self,
+        rpc: Rpc,
+        request: &Request<T>,
+    ) -> impl Future<Output = Result<(Arc<Replica>, Peer), Status>> + use<T> {
+        // Checked first, because a node that has stopped may not know the current members.
+        let serving =
+            self.node.replica().and_then(|replica| replica.in_service()).map_err(|error| not_ready(&error));
+        let (authorized, claimed) =
+            (serving.and_then(|()| self.authorize(rpc, request)), auth::claimed(request.metadata()));
+        async move {
+            let (replica, peer) = authorized?;
+            replica.verify_incarnations(&peer, claimed).await?;
+            Ok((replica, peer))
+        }
     }
 
-    /// Like [`Self::admit`], but also succeeds after this node has stopped serving.
-    pub(super) fn admit_to_any<T>(&self, request: &Request<T>) -> Result<Admitted, Status> {
+    /// Only checks that the sender may make a call.
+    pub(super) fn authorize<T>(
+        &self,
+        rpc: Rpc,
+        request: &Request<T>,
+    ) -> Result<(Arc<Replica>, Peer), Status> {
         if self.end.is_cancelled() {
             return Err(Status::unavailable("this node is stopping"));
         }
         let replica = self.node.replica().map_err(|error| not_ready(&error))?;
-        let from = auth::check(request.metadata(), &replica.identity)?;
-        let (extensions, secure) = (request.extensions(), self.node.tls.is_some());
-        match replica.known_member(from) {
-            Some(member) => auth::check_holder(extensions, secure, &member)?,
-            None => auth::check_stranger(extensions, secure, &replica.known_members())?,
-        }
-        Ok(Admitted { replica: replica.clone(), from, claimed: auth::claimed(request.metadata()) })
-    }
-
-    /// As [`Self::admit`], for calls that only a leader or candidate makes.
-    pub(super) fn admit_central<T>(&self, request: &Request<T>) -> Result<Admitted, Status> {
-        let admitted = self.admit(request)?;
-        let from = admitted.from;
-        match admitted.replica.known_member(from) {
-            Some(member) if member.role() == NodeRole::Provincial => Err(Status::permission_denied(format!(
-                "node {from} is provincial: it neither leads nor votes"
-            ))),
-            _ => Ok(admitted),
-        }
-    }
-
-    /// As [`Self::admit`], for calls that only members may make.
-    pub(super) fn admit_member<T>(&self, request: &Request<T>) -> Result<Admitted, Status> {
-        let admitted = self.admit(request)?;
-        let from = admitted.from;
-        match admitted.replica.known_member(from) {
-            Some(_) => Ok(admitted),
-            None => Err(Status::permission_denied(format!("node {from} is not a member of this cluster"))),
-        }
-    }
-
-    /// Checks that a call from another cluster carries the certificate of a central member of this cluster. Provincial nodes are
-    /// not trusted with operations that affect the whole cluster.
-    pub(super) fn check_central<T>(&self, replica: &Replica, request: &Request<T>) -> Result<(), Status> {
-        let (extensions, secure) = (request.extensions(), self.node.tls.is_some());
-        let is_caller = |member: &Member| {
-            member.role() == NodeRole::Central && auth::check_holder(extensions, secure, member).is_ok()
+        let certified = auth::certified_name(request.extensions());
+        let peer = match rpc {
+            Rpc::Adopt | Rpc::Fence => of_any_cluster(replica, certified),
+            _ => replica
+                .classify(auth::check(request.metadata(), &replica.identity)?, certified)
+                .map_err(fatal)?,
         };
-        if leader::members(&replica.raft).iter().any(|(member, _)| is_caller(member)) {
-            return Ok(());
-        }
-        Err(Status::permission_denied("only a central member of this cluster may call this"))
-    }
-
-    /// Admits a call from a node that may have been removed. The sender is looked up in the node table, where the cluster
-    /// recorded it when it assigned the id.
-    pub(super) fn admit_former<T>(
-        &self,
-        request: &Request<T>,
-    ) -> Result<(Arc<Replica>, u64, NodeRow), Status> {
-        let replica = self.node.replica().map_err(|error| not_ready(&error))?;
-        let from = auth::check(request.metadata(), &replica.identity)?;
-        replica.in_service().map_err(|error| not_ready(&error))?;
-        let row = replica.state.node(from).map_err(fatal)?;
-        let row =
-            row.ok_or_else(|| Status::not_found(format!("node {from} is not known to this node yet")))?;
-        let named = Member { name: row.name.clone(), ..Member::default() };
+        let named = Member { name: peer.name.clone(), ..Member::default() };
         auth::check_holder(request.extensions(), self.node.tls.is_some(), &named)?;
-        Ok((replica.clone(), from, row))
+        replica.authorize(&peer, Rule::of_rpc(rpc)).map_err(Status::permission_denied)?;
+        Ok((replica.clone(), peer))
+    }
+}
+
+/// Classifies a caller whose id means nothing in this cluster, by its name alone. Without TLS, it could be any voter.
+fn of_any_cluster(replica: &Replica, certified: Option<&str>) -> Peer {
+    let is_caller = |(member, votes): &(Member, bool)| certified.map_or(*votes, |name| member.name == name);
+    match leader::members(&replica.raft).into_iter().find(is_caller) {
+        Some((member, true)) => Peer::new(member.node_id, member.name, Standing::Voter),
+        Some((member, false)) => Peer::new(member.node_id, member.name, Standing::Learner),
+        None => Peer::new(0, certified.unwrap_or_default().to_owned(), Standing::Stranger),
     }
 }

@@ -24,7 +24,6 @@ use tracing::Instrument;
 use super::{ResponseStream, still_admitted};
 use crate::raft::error::ProposeError;
 use crate::raft::peer::forward::{answer_of, refusal};
-use crate::raft::proposer::Submission;
 use crate::raft::replica::Replica;
 
 /// The default and maximum timeout for a forwarded write.
@@ -49,7 +48,7 @@ pub(super) fn serve(
         let deadline = Instant::now() + Duration::from_millis(timeout_ms.into()).min(MAX_TIMEOUT);
         let (replica, bytes) = (replica.clone(), Bytes::len(&command));
         (bytes, async move {
-            let result = propose(&replica, command, deadline, ids(headers)).await;
+            let result = propose(&replica, from, command, deadline, ids(headers)).await;
             ForwardResult { sequence, result: Some(answer_of(result)) }
         })
     };
@@ -61,12 +60,13 @@ pub(super) fn serve(
 /// Proposes the command of a unary call.
 pub(super) async fn one(
     replica: &Replica,
+    from: u64,
     request: Request<ForwardRequest>,
 ) -> Result<Response<ForwardResponse>, Status> {
     let (deadline, ids) = (deadline(request.metadata()), Ids::from_headers(request.metadata().as_ref()));
     let command = request.into_inner().command;
     let command = command.ok_or_else(|| Status::invalid_argument("the request has no command"))?;
-    let reply = propose(replica, command, deadline, ids).await.map_err(|error| refusal(&error))?;
+    let reply = propose(replica, from, command, deadline, ids).await.map_err(|error| refusal(&error))?;
     Ok(Response::new(ForwardResponse { reply: Some(reply) }))
 }
 
@@ -79,6 +79,7 @@ fn ids(headers: Vec<TracingHeader>) -> Ids {
 /// Proposes an encoded command and returns the state machine's reply.
 async fn propose(
     replica: &Replica,
+    from: u64,
     encoded: Bytes,
     deadline: Instant,
     ids: Ids,
@@ -100,7 +101,8 @@ async fn propose(
         let (request_id, agency_id) = context_ids(&command);
         trace::identify(request_id, agency_id);
         tracing::debug!("a write forwarded by another node");
-        replica.propose_encoded(Submission::received(command, encoded), deadline).await
+        let submission = replica.admit_forwarded(from, (command, encoded), deadline).await?;
+        replica.propose_encoded(submission, deadline).await
     };
     let proposed = trace.scope(proposing.instrument(span)).await;
     // The codes that the forwarding node returns if it does not retry.

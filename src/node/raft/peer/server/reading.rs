@@ -19,6 +19,8 @@ fn compare(replica: &Replica, from: u64, asked: &ReadIndexRequest) -> (StateChec
     };
     // Compare the newest hash last, because it covers the most entries.
     let newest = asked.state.clone().unwrap_or_else(|| mark(asked.applied_index, &asked.applied_hash));
+    // Only a voter may say what a quorum has agreed on, and it does so in responses.
+    let newest = StateMark { agreed: 0, ..newest };
     let (mut worst, mut alike) = (StateCheck::Match, None);
     for mark in [mark(asked.hash_index, &asked.chain_hash), newest] {
         let verdict = match replica.agreement.compare(&replica.raft, from, &mark) {

@@ -110,6 +110,7 @@ fn is_secret(seen: &AccessedPerson) -> bool {
 fn described(mut access: AccessRecord, view: &LicensedView) -> DisclosedAccess {
     // The serial number identifies the officer.
     access.certificate.clear();
+    access.via_node_id = 0;
     access.persons.retain(|seen| !is_secret(seen));
     for seen in &mut access.persons {
         seen.through_protection = false;

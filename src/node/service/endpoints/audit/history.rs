@@ -1,6 +1,7 @@
 //! AccessHistory and Query, which search the audit records of all nodes. Each voter keeps an index of these records, and both
 //! methods use that index.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -128,7 +129,9 @@ pub(super) fn mark_undone(call: &Lookup, accesses: &mut [AccessRecord]) -> Resul
         return Ok(());
     };
     for access in accesses {
-        access.undone = access.node_id == WRITE_LOG && lineage.lost(access.revision).is_some();
+        // An administrative change has no revision of its own, and a restore may have repeated it.
+        access.undone =
+            access.node_id == WRITE_LOG && !access.administrative && lineage.lost(access.revision).is_some();
     }
     Ok(())
 }
@@ -149,17 +152,36 @@ pub async fn query(call: &Lookup, request: QueryAccessesRequest) -> Result<Query
     for of in &mut coverage {
         of.gaps.retain(|gap| gaps::overlaps(gap, request.from_ms, request.until_ms));
     }
-    let max_bytes = call.max_message_bytes() / 2;
+    let via_node_ids = nodes_of(call, &request.via)?;
+    let (via, max_bytes) = (via_node_ids.clone(), call.max_message_bytes() / 2);
     let page = read_log_blocking(move || {
         let mut places = audit.archive().index()?.all(after, MAX_SEARCHED + 1)?;
         places.retain(|place| place.time_ms >= request.from_ms);
-        read(&audit, &places, MAX_SEARCHED, (limit, max_bytes), |access| fits(&request, access))
+        let unattributed = Cell::new(0);
+        let came_via = |access: &AccessRecord| {
+            // What a node's own log says about another node is no evidence.
+            let node_id = if access.node_id == WRITE_LOG { access.via_node_id } else { access.node_id };
+            unattributed.update(|count| count + u64::from(node_id == 0));
+            via.contains(&node_id)
+        };
+        let matches = |access: &AccessRecord| fits(&request, access) && (via.is_empty() || came_via(access));
+        Ok((read(&audit, &places, MAX_SEARCHED, (limit, max_bytes), matches)?, unattributed.get()))
     });
-    let mut page = page.await?;
+    let (mut page, unattributed) = page.await?;
     mark_undone(call, &mut page.accesses)?;
     let seen = page.accesses.iter().flat_map(|access| &access.persons);
     seen.for_each(|person| call.access_record.add_person(person.uid, person.merged_from));
-    Ok(QueryAccessesResponse { accesses: page.accesses, next_page: token(page.last).into(), coverage })
+    let next_page = token(page.last).into();
+    Ok(QueryAccessesResponse { accesses: page.accesses, next_page, coverage, via_node_ids, unattributed })
+}
+
+/// Resolves the filter `via`. The result is empty if there is no such filter.
+fn nodes_of(call: &Lookup, via: &str) -> Result<Vec<u64>, Status> {
+    if via.is_empty() {
+        return Ok(Vec::new());
+    }
+    let ids = call.shared.node.replica()?.resolve_nodes(via.trim())?;
+    if ids.is_empty() { Err(status::invalid("via", api::NODE_UNKNOWN)) } else { Ok(ids) }
 }
 
 fn fits(request: &QueryAccessesRequest, access: &AccessRecord) -> bool {
@@ -177,7 +199,8 @@ fn fits(request: &QueryAccessesRequest, access: &AccessRecord) -> bool {
         && is(&request.request_id, &context.request_id)
         && is(&request.method, &access.method)
         && (!request.refused || access.code != 0)
-        && (!request.writes || access.node_id == WRITE_LOG)
+        && (!request.writes
+            || (access.node_id == WRITE_LOG && (!access.administrative || !request.via.is_empty())))
         && (!request.through_protection || access.persons.iter().any(|person| person.through_protection))
 }
 

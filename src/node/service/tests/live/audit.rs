@@ -120,6 +120,15 @@ impl Server {
         recorded_by(&self.node)
     }
 
+    /// The records of policy, consent and membership changes in the write log.
+    pub(super) fn administrative_changes(&self) -> Vec<AccessRecord> {
+        let records = self.node.replica().unwrap().state.write_records(0, usize::MAX).unwrap().records;
+        let decoded = records.iter().map(|(position, bytes)| {
+            audit::record::decode(bytes, dancu_proto::WRITE_LOG, *position).unwrap()
+        });
+        decoded.filter(|record| record.administrative).collect()
+    }
+
     /// Calls a method with an empty message.
     async fn call_empty(&self, method: &str) -> Result<(), Status> {
         let mut raw = tonic::client::Grpc::new(self.channel.clone());
@@ -178,7 +187,8 @@ async fn every_read_method_leaves_a_record_even_when_it_refuses() {
             // Policy commands that reach the cluster are audited, even for an unknown agency.
             const DECIDED: [&str; 3] = ["Policy/ApplyPolicies", "Policy/SuspendAgency", "Policy/LiftGuesses"];
             let decided = usize::from(DECIDED.contains(&method.as_str()));
-            assert_eq!(recorded.len(), decided, "{method} is no lookup and left a record");
+            let committed = server.administrative_changes().iter().filter(|it| it.method == method).count();
+            assert_eq!(recorded.len() + committed, decided, "{method} is no lookup and left a record");
         }
     }
     server.shutdown().await;

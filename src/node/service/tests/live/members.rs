@@ -195,8 +195,9 @@ async fn provincial_node_neither_leads_nor_votes() {
         ]
     };
     assert_eq!(answers(added.node_id).await, [Code::PermissionDenied; 6]);
-    // An unknown node is not rejected, because it may be a new leader.
-    assert!(!answers(9).await.contains(&Code::PermissionDenied));
+    // The only voter knows that no unknown node can have been elected.
+    server.node.read(ReadMode::Linearizable, Instant::now() + Duration::from_secs(30)).await.unwrap();
+    assert_eq!(answers(9).await, [Code::PermissionDenied; 6]);
     node.stop().await;
     server.shutdown().await;
 }
@@ -204,15 +205,17 @@ async fn provincial_node_neither_leads_nor_votes() {
 /// Sends entry 1001 from a leader of term 100, in a format that this release does not know.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn unknown_entry_kind_stops_the_node_once_committed() {
-    let server = Server::ready(LimitsConfig::default()).await;
+    let mut server = Server::ready(LimitsConfig::default()).await;
+    let voter = waiting(&mut server, "node2", Role::Central).await;
+    server.admin().add_node(AddNodeRequest { peer_address: voter.member().peer_address }).await.unwrap();
+    server.admin().promote(dancu_proto::cluster::PromoteRequest { node_id: 2 }).await.unwrap();
     let address = format!("http://{}", server.node.member().peer_address);
     let channel = Channel::from_shared(address).unwrap().connect().await.unwrap();
-    let mut me = server.node.replica().unwrap().identity.clone();
-    me.node_id = 9;
+    let me = voter.replica().unwrap().identity.clone();
     let peer = PeerClient::with_interceptor(channel, auth::Claim::new(&me, 1, None));
-    let id = |index| Some(LogId { term: 100, leader_id: 9, index });
+    let id = |index| Some(LogId { term: 100, leader_id: 2, index });
     let refusal = async |entry: &[u8], term, committed| {
-        let vote = Some(Vote { term, node_id: 9, committed: true });
+        let vote = Some(Vote { term, node_id: 2, committed: true });
         let entries = vec![entry.to_vec().into()];
         let request = AppendRequest {
             vote,
@@ -240,6 +243,7 @@ async fn unknown_entry_kind_stops_the_node_once_committed() {
     let (_, status) = refusal(&newer[..], 100, 1001).await;
     assert!(status.problem.contains("newer version"), "{}", status.problem);
     assert_eq!(status.state(), NodeState::OutOfService);
+    voter.stop().await;
     server.shutdown().await;
 }
 

@@ -48,7 +48,7 @@ async fn writes_without_a_history_are_recorded() {
     let lift = LiftGuessesRequest { agency_id: "BANK".to_owned(), key: key(uid), because, period: None };
     assert!(!policy.lift_guesses(lift).await.unwrap().into_inner().changed, "nothing was guessed");
 
-    let records = server.accesses();
+    let records = [server.administrative_changes(), server.accesses()].concat();
     let told: Vec<_> = records.iter().map(|it| (it.method.as_str(), it.reason(), it.persons.len())).collect();
     use ErrorReason::{IdentifierTaken, Unspecified};
     assert_eq!(
@@ -57,16 +57,16 @@ async fn writes_without_a_history_are_recorded() {
             ("Policy/PutAgency", Unspecified, 0),
             ("Policy/PutAgency", Unspecified, 0),
             ("Consent/Grant", Unspecified, 1),
+            ("Policy/LiftGuesses", Unspecified, 1),
             ("PopulationRegistry/CreatePerson", IdentifierTaken, 1),
             ("PopulationRegistry/CommitBatch", IdentifierTaken, 1),
-            ("Policy/LiftGuesses", Unspecified, 1),
         ]
     );
-    assert!(records[5].result.contains("typing errors"), "{records:?}");
+    assert!(records[3].result.contains("typing errors"), "{records:?}");
     assert_eq!(records[0].result, r#"agency {"agency_id":"BANK","name":"A bank"}"#);
     assert!(records[2].result.starts_with(r#"consent {"consent_id":"c-1","#), "{records:?}");
     assert_eq!(
-        (&records[4].context, records[4].result.as_str()),
+        (&records[5].context, records[5].result.as_str()),
         (&Some(asked("w-4")), "1 of 2 writes were refused")
     );
     server.shutdown().await;

@@ -82,11 +82,12 @@ async fn applied_write_is_found_once_and_disclosed_unless_it_is_withheld() {
 
     let positions = |records: &[AccessRecord]| records.iter().map(|it| it.position).collect::<Vec<_>>();
     let disclosed = server.disclosed_writes(1).await;
-    assert_eq!(positions(&disclosed), [2, 1, 0]);
+    // The policy changes are at the positions 1 and 4.
+    assert_eq!(positions(&disclosed), [3, 2, 0]);
     assert!(disclosed.iter().all(|access| access.context.as_ref().unwrap().officer_id.is_empty()));
     let query =
         QueryAccessesRequest { writes: true, agency_id: "A1".into(), ..QueryAccessesRequest::default() };
-    assert_eq!(positions(&server.trail().query(query).await.unwrap().into_inner().accesses), [3, 2, 1, 0]);
+    assert_eq!(positions(&server.trail().query(query).await.unwrap().into_inner().accesses), [5, 3, 2, 0]);
     assert_eq!(server.write_coverage().await, Some(WriteCoverage { recording: true, after_revision: 0 }));
     server.shutdown().await;
 }

@@ -61,6 +61,26 @@ fn refused_import_chunk_is_decided_again_until_it_is_applied() {
 }
 
 #[test]
+fn referred_request_can_be_repeated_at_a_central_node() {
+    use dancu_proto::registry::{Agency, ApplyPoliciesRequest};
+    use dancu_proto::store::Sender;
+
+    let (mut log, disk) = (Log { level: dancu_domain::level::VERSION_6, ..Log::default() }, Disk::new());
+    let command = request("a", Op::ReserveCalls(4));
+    let agency_id = command.context.clone().unwrap().agency_id;
+    let agencies = vec![Agency { agency_id, calls_per_day: 4, ..Agency::default() }];
+    for op in [Op::ApplyPolicies(ApplyPoliciesRequest { agencies, ..Default::default() }), Op::Restrict(true)]
+    {
+        apply_one(&disk.store, log.batch(vec![Command { op: Some(op), ..Command::default() }]));
+    }
+    let sender = Some(Sender { node_id: 4, learner: "province".to_owned(), ..Sender::default() });
+    let referred = apply_one(&disk.store, log.batch(vec![Command { sender, ..command.clone() }]));
+    assert_eq!(rejected(&referred), ErrorReason::NotReady);
+    let repeated = apply_one(&disk.store, log.batch(vec![command]));
+    assert!(matches!(&repeated.reply, Some(reply::Reply::Reserved(it)) if it.calls == 4), "{repeated:?}");
+}
+
+#[test]
 fn reused_request_id_with_other_content_is_refused() {
     let mut log = Log::default();
     let disk = Disk::new();
