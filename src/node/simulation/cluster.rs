@@ -10,6 +10,7 @@ use dancu_proto::store::LogId;
 use dancu_runtime::config::{NodeConfig, Role};
 use dancu_runtime::metrics::Metrics;
 use dancu_testkit::image;
+use futures::future::LocalBoxFuture;
 use prometheus_client::metrics::counter::Counter;
 use rand::RngExt as _;
 use rand_chacha::ChaCha8Rng;
@@ -23,7 +24,7 @@ use dancu_store::storage::state::{StateOptions, StateStore, Wrong, falsify};
 use dancu_store::testing::simulated;
 
 const CLIENT_PORT: u16 = 7000;
-const PEER_PORT: u16 = 7001;
+pub const PEER_PORT: u16 = 7001;
 
 /// The simulated hosts. Clones share them.
 #[derive(Clone)]
@@ -53,6 +54,8 @@ pub struct Host {
     differed_while_wrong: Cell<u64>,
     /// Whether its node has stopped serving.
     left: Cell<bool>,
+    /// What runs instead of the node after the next start.
+    impostor: RefCell<Option<LocalBoxFuture<'static, ()>>>,
 }
 
 impl Cluster {
@@ -100,6 +103,7 @@ impl Cluster {
                 wrong: Cell::new(false),
                 differed_while_wrong: Cell::new(0),
                 left: Cell::new(false),
+                impostor: RefCell::default(),
             }
         };
         let hosts = (1..=central + provincial).map(host).collect();
@@ -204,6 +208,12 @@ impl Cluster {
     /// Restarts the host.
     pub fn restart(&self, sim: &mut Sim<'_>, host: usize) {
         sim.bounce(self.hosts[host].name.as_str());
+    }
+
+    /// Replaces a host's node with a program that never ends.
+    pub fn take_over(&self, sim: &mut Sim<'_>, host: usize, program: LocalBoxFuture<'static, ()>) {
+        self.hosts[host].impostor.replace(Some(program));
+        self.restart(sim, host);
     }
 
     /// Empties the data directory of a stopped host.
@@ -389,6 +399,9 @@ impl Host {
 
     /// Runs the node like `dancu node`.
     async fn serve(&self) -> turmoil::Result {
+        if let Some(impostor) = self.impostor.take() {
+            impostor.await;
+        }
         self.starts.set(self.starts.get() + 1);
         let metrics = Arc::new(Metrics::new());
         self.former_metrics.borrow_mut().push(self.metrics.replace(metrics.clone()));

@@ -10,6 +10,7 @@
 //! | `nemesis`, `fault`, `links`, `transitions` | the schedule of faults, derived from the seed |
 //! | `coverage` | the rare states that a long run must reach |
 //! | `gray` | tests that writes resume when a node keeps running with a faulty disk or port, and that the status reports it |
+//! | `faulty_learner` | tests that a learner which sends arbitrary messages changes nothing outside its assignment |
 //! | `elections` | tests how long the cluster has no leader, at different latencies |
 //! | `latency` | tests how many round trips each request takes |
 //! | `operator` | a simulated operator who replaces lost nodes through the API |
@@ -42,6 +43,7 @@ mod coverage;
 mod distance;
 mod elections;
 mod fault;
+mod faulty_learner;
 mod gray;
 mod invariants;
 mod latency;
@@ -97,6 +99,7 @@ const SEEDS: u64 = 60;
 /// A run with this many seeds must reach every rare state.
 const LONG_RUN: u64 = 1000;
 
+const TEST: &str = "simulation::simulated_clusters_keep_their_promises";
 /// The prefix of a seed's summary in the output.
 const SUMMARY: &str = "summary: ";
 
@@ -305,9 +308,9 @@ fn check_history(
 /// Whether there was a panic, which would otherwise go unnoticed in a task of a node.
 static PANICKED: AtomicBool = AtomicBool::new(false);
 
-/// Like [`run`], but turns a panic in a node into an error. Call it only once per process, because tokio's global counters
+/// Calls `run`, and turns a panic in a node into an error. Call it only once per process, because tokio's global counters
 /// influence its scheduling.
-fn run_catching_panics(seed: u64) -> Result<(Summary, WorkloadResult), String> {
+fn run_catching_panics<T: Send + 'static>(seed: u64, run: fn(u64) -> Result<T, String>) -> Result<T, String> {
     if let Ok(level) = std::env::var("DANCU_LOG") {
         let levels: Targets = level.parse().expect("DANCU_LOG is a level, or some as in openraft=debug,info");
         let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(std::io::stderr);
@@ -327,9 +330,8 @@ fn run_catching_panics(seed: u64) -> Result<(Summary, WorkloadResult), String> {
     outcome
 }
 
-/// Runs a seed in a separate process, and returns its output.
-fn run_in_child(seed: u64, variables: &[(&str, &str)]) -> Result<String, String> {
-    let test = "simulation::simulated_clusters_keep_their_promises";
+/// Runs a seed of a test in a separate process, and returns its output.
+fn run_in_child(test: &str, seed: u64, variables: &[(&str, &str)]) -> Result<String, String> {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args([test, "--exact", "--nocapture"]).env("DANCU_SEED", seed.to_string());
     command.envs(variables.iter().copied());
@@ -347,7 +349,8 @@ fn run_in_child(seed: u64, variables: &[(&str, &str)]) -> Result<String, String>
 #[test]
 fn simulated_clusters_keep_their_promises() {
     if let Some(seed) = seeds::given() {
-        let (summary, told) = run_catching_panics(seed).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+        let (summary, told) =
+            run_catching_panics(seed, run).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
         println!("{SUMMARY}{}", serde_json::to_string(&summary).unwrap());
         if std::env::var_os("DANCU_HISTORY").is_some() {
             told.history.iter().flatten().for_each(|operation| println!("{operation}"));
@@ -357,7 +360,7 @@ fn simulated_clusters_keep_their_promises() {
     let (seeds, total) = (seeds::seeds(SEEDS), Mutex::new(Summary::default()));
     let (first, many) = (seeds.start, seeds.end - seeds.start);
     seeds::search(seeds, |seed| {
-        run_in_child(seed, &[]).map(|printed| total.lock().add(&Summary::find(&printed)))
+        run_in_child(TEST, seed, &[]).map(|printed| total.lock().add(&Summary::find(&printed)))
     });
     let total = total.into_inner();
     println!("{many} seeds from {first}: {}", serde_json::to_string(&total).unwrap());
@@ -384,7 +387,7 @@ fn simulated_clusters_keep_their_promises() {
 /// Failures are reproducible: the same seed gives the same run.
 #[test]
 fn a_seed_of_a_simulation_repeats_itself() {
-    let run = || run_in_child(7, &[("DANCU_HISTORY", "yes")]).unwrap_or_else(|why| panic!("{why}"));
+    let run = || run_in_child(TEST, 7, &[("DANCU_HISTORY", "yes")]).unwrap_or_else(|why| panic!("{why}"));
     let (once, again) = (run(), run());
     assert!(once.lines().count() > 100, "{once}");
     for (one, other) in once.lines().zip(again.lines()).filter(|(line, _)| !line.contains("finished in")) {
