@@ -133,7 +133,9 @@ services:
       - -euc
       - |
         dancu cluster init central-1.dancu.internal:7002 central-2.dancu.internal:7002 central-3.dancu.internal:7002
-        dancu cluster add province-1.dancu.internal:7002
+        dancu cluster restrict
+        dancu cluster add --provincial province-1.dancu.internal:7002
+        dancu cluster assign province-1 --province 01
     environment:
       DANCU_ENDPOINTS: central-1.dancu.internal:7001,central-2.dancu.internal:7001,central-3.dancu.internal:7001
       DANCU_OPERATOR_TLS: /etc/dancu/operator

@@ -255,7 +255,7 @@ spec:
     - metadata: {name: data}
       spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 100Gi}}}
 ---
-# Forms the cluster and adds the province, and is retried until the nodes respond. It changes nothing once the cluster is
+# Forms the cluster, adds and restricts the province, and is retried until the nodes respond. It changes nothing once the cluster is
 # complete. The finished Job is deleted, so that the next `kubectl apply` can create it with a new image.
 apiVersion: batch/v1
 kind: Job
@@ -289,13 +289,32 @@ spec:
           resources: {requests: {cpu: 100m, memory: 128Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts: [{name: operator, mountPath: /etc/dancu, readOnly: true}]
-      containers:
         - name: add-province
           image: registry.dancu.example/dancu:release
           args:
             - cluster
             - add
+            - --provincial
             - province-0.dancu-nodes.dancu.svc:7002
+          env:
+            - {name: DANCU_ENDPOINTS, value: "central-0.dancu-nodes.dancu.svc:7001"}
+            - {name: DANCU_OPERATOR_TLS, value: /etc/dancu}
+          resources: {requests: {cpu: 100m, memory: 128Mi}}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts: [{name: operator, mountPath: /etc/dancu, readOnly: true}]
+        - name: assign-province
+          image: registry.dancu.example/dancu:release
+          args: [cluster, assign, province-0, --province, "01", --backup]
+          env:
+            - {name: DANCU_ENDPOINTS, value: "central-0.dancu-nodes.dancu.svc:7001"}
+            - {name: DANCU_OPERATOR_TLS, value: /etc/dancu}
+          resources: {requests: {cpu: 100m, memory: 128Mi}}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts: [{name: operator, mountPath: /etc/dancu, readOnly: true}]
+      containers:
+        - name: restrict
+          image: registry.dancu.example/dancu:release
+          args: [cluster, restrict]
           env:
             - {name: DANCU_ENDPOINTS, value: "central-0.dancu-nodes.dancu.svc:7001"}
             - {name: DANCU_OPERATOR_TLS, value: /etc/dancu}

@@ -38,6 +38,7 @@ mod cluster_reasons;
 mod cluster_receipt;
 mod cluster_recover;
 mod cluster_restart;
+mod cluster_restriction;
 mod cluster_roles;
 mod cluster_sealed;
 mod cluster_sick_node;

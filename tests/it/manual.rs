@@ -22,7 +22,7 @@ use crate::tidy::pages;
 const PRINTED_PORT: u16 = 7001;
 
 /// The commands in a page's blocks, except for blocks that are marked as not run.
-fn runnable(page: &str) -> Vec<String> {
+pub fn runnable(page: &str) -> Vec<String> {
     let blocks = pages::blocks(page).into_iter().filter(|block| block.not_run.is_none());
     blocks.flat_map(|block| block.commands).map(|command| command.text).collect()
 }
@@ -44,7 +44,7 @@ fn with_ports(command: &str, port: u16) -> String {
 }
 
 /// A shell in `directory` that has the binary under test on its `PATH`, and none of the user's dancu settings.
-fn shell(directory: &Path) -> Command {
+pub fn shell(directory: &Path) -> Command {
     let path =
         format!("{}:{}", dancu_harness::program().parent().unwrap().display(), env::var("PATH").unwrap());
     let mut shell = Command::new("bash");
@@ -56,7 +56,7 @@ fn shell(directory: &Path) -> Command {
 }
 
 /// Runs the commands in one shell, and describes the first one that exits with an unexpected code.
-fn first_failure(mut shell: Command, commands: &[String]) -> Option<String> {
+pub fn first_failure(mut shell: Command, commands: &[String]) -> Option<String> {
     let outputs = tempfile::tempdir().unwrap();
     let mut script = "set -u -o pipefail\n".to_owned();
     for (index, command) in commands.iter().enumerate() {

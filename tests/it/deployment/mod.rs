@@ -16,7 +16,8 @@ use dancu_harness::command::{dancu, ended, run};
 use dancu_harness::service::Services;
 use dancu_harness::{Cluster, TIMEOUT, eventually};
 
-use self::engine::{Deployment, Engine, Running, loopback};
+pub use self::engine::Running;
+use self::engine::{Deployment, Engine, loopback};
 
 const AGENCY: &str = "G01";
 
@@ -69,6 +70,7 @@ async fn comes_up_twice_and_survives_a_rolling_restart(engine: &Engine, deployme
     };
     let formed = membership(&connect()).await;
     assert_eq!(formed.1, [(1, true), (2, true), (3, true), (4, false)]);
+    assert!(connect().status(true).await.unwrap().nodes[0].restriction.as_ref().unwrap().enabled);
     // The load below works only if this policy survives.
     bootstrap::license(&connect(), AGENCY).await.unwrap();
 
