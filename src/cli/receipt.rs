@@ -33,7 +33,7 @@ pub enum Command {
     ///
     /// Exit codes: 0 if it is genuine; 1 if not; 2 if a file cannot be read; 3 if no node responds.
     Verify(Box<Verify>),
-    /// Print the public keys for all receipts of the cluster. Keep them: they can verify receipts indefinitely
+    /// Print the public keys for all receipts of the cluster. Fetch them regularly, because a stolen key can be withdrawn
     Keys(Box<Keys>),
 }
 

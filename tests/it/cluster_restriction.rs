@@ -180,3 +180,22 @@ async fn cluster_restriction_runbook_for_a_stolen_machine_works_as_printed() {
     eventually("the replacement to serve", TIMEOUT, serves).await;
     assert_eq!(create_via(&replacement, &center, 2), 5);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_restriction_is_not_vouched_for_without_a_quorum() {
+    let (mut cluster, folder) = (Cluster::start(3, 0).await, tempfile::tempdir().unwrap());
+    let (clerk, receipt) =
+        (Clerk::at_address(&cluster.node(0).client_address()), folder.path().join("receipt"));
+    create_via(&clerk, &clerk, 0);
+    clerk.does(&["cluster", "rotate-receipt-key", "central-1"]);
+    clerk.does(&["verify", &personal_id(0), "--born", "1990-05-17", "--receipt", text(&receipt)]);
+    let questions =
+        [&["receipt", "verify", text(&receipt)][..], &["receipt", "keys"], &["cluster", "assign"]];
+    assert_eq!(questions.map(|asked| run(clerk.arguments(asked)).0), [0; 3]);
+    for node in [1, 2] {
+        cluster.node(node).kill().unwrap();
+    }
+    assert_eq!(questions.map(|asked| run(clerk.arguments(asked)).0), [3; 3]);
+    let (_, _, warnings) = run(clerk.arguments(&["audit", "find", "--via", "1", "--writes", "--json"]));
+    assert!(warnings.contains("quorum"), "{warnings}");
+}

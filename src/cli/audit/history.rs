@@ -111,17 +111,20 @@ impl<T> SearchResults<T> {
         text: impl FnOnce(&[T]) -> String,
     ) -> Result<ExitCode, Failure> {
         let Self { accesses, coverage, more } = self;
-        output.answer(
+        let code = output.result(
             || {
-                json!({
-                    "accesses": accesses.iter().map(json).collect::<Vec<_>>(),
+                json!({ "accesses": accesses.iter().map(json).collect::<Vec<_>>(),
                     "more": more,
                     "coverage": coverage.iter().map(whole).collect::<Vec<_>>(),
                 })
             },
             || text(accesses),
-            || omissions_text(coverage, *more),
-        )
+        )?;
+        // Also with `--json`, where an incomplete list is easily taken for a complete one.
+        for omission in omissions_text(coverage, *more).lines() {
+            dancu_ui::errln!("{omission}");
+        }
+        Ok(code)
     }
 }
 
@@ -192,11 +195,12 @@ async fn search(
     asked: &QueryAccessesRequest,
     limit: usize,
 ) -> Result<SearchResults<AccessRecord>, Failure> {
-    let (mut unattributed, mut ignores_via) = (0, false);
+    let (mut unattributed, mut ignores_via, mut nodes) = (0, false, Vec::new());
     let page = async |limit, page| {
         let answer = client.query_accesses(QueryAccessesRequest { limit, page, ..asked.clone() }).await?;
         unattributed += answer.unattributed;
         ignores_via |= !asked.via.is_empty() && answer.via_node_ids.is_empty();
+        nodes = answer.via_node_ids;
         Ok((answer.accesses, answer.next_page, answer.coverage))
     };
     let found = SearchResults::read(limit, page).await?;
@@ -207,6 +211,9 @@ async fn search(
     }
     if ignores_via {
         return Err(Failure::Input(localize(m::AUDIT_VIA_UNKNOWN)));
+    }
+    if nodes.len() > 1 {
+        dancu_ui::errln!("{}", localize(m::AuditViaSeveral { ids: format!("{nodes:?}") }));
     }
     if unattributed > 0 {
         dancu_ui::errln!("{}", localize(m::AuditUnattributed { count: unattributed }));

@@ -301,11 +301,14 @@ impl Node {
         self.replica.get().and_then(|replica| replica.receipts.as_ref())
     }
 
-    /// The key set to publish: the public keys for all receipts of this cluster, according to the local state.
+    /// The key set to publish: the public keys for all receipts of this cluster. The read is linearizable, because a key may have
+    /// been withdrawn.
     ///
     /// # Errors
-    /// [`Error::NotReady`] while it waits for a cluster; [`Error::Fault`] when the disk fails.
+    /// As [`Node::read`].
     pub async fn receipt_keys(&self) -> Result<KeySet, Error> {
+        const TIMEOUT: Duration = Duration::from_secs(5);
+        self.read(ReadMode::Linearizable, Instant::now() + TIMEOUT).await?;
         let replica = self.replica()?;
         let (state, cluster_id) = (replica.state.clone(), replica.signs_as().cluster_id);
         let mut rows = machine::blocking(move || state.receipt_keys()).await??;

@@ -14,3 +14,4 @@ audit-period-empty = nothing can be found, because --from is not before --until
 audit-officer-unmatched = nothing was found for the officer "{ $officer }". --by-officer must be exactly the staff ID, without the name, or exactly the text that the requests stated
 audit-via-unknown = this node runs an earlier release, which cannot search with --via
 audit-unattributed = NOT LISTED: writes whose records name no node, as before cluster version 6: { $count }
+audit-via-several = the nodes { $ids } have all had this name: give --via an ID to list only one of them

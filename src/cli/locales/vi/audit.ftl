@@ -14,3 +14,4 @@ audit-period-empty = không thể có kết quả, vì `--from` không sớm hơ
 audit-officer-unmatched = không tìm thấy kết quả cho cán bộ "{ $officer }". --by-officer phải đúng là mã cán bộ, không kèm họ tên, hoặc đúng nội dung tự khai trong yêu cầu
 audit-via-unknown = nút này chạy bản phát hành cũ, không tìm được theo --via
 audit-unattributed = CHƯA LIỆT KÊ: số lần ghi không nêu nút tiếp nhận, như trước phiên bản cụm 6: { $count }
+audit-via-several = các nút { $ids } đều từng mang tên này: dùng --via với mã nút để chỉ liệt kê một nút

@@ -3,20 +3,13 @@
 use dancu_proto::registry::{AttestedAnswer, ReceiptVerdict, VerifyReceiptRequest, VerifyReceiptResponse};
 use tonic::Status;
 
-use crate::raft::ReadMode;
 use crate::service::lookup::Lookup;
-use dancu_store::receipt::{Checked, Refused, attested, check};
+use dancu_store::receipt::{Checked, attested, check};
 
 /// Checks whether a receipt is genuine.
 pub async fn verify(call: &Lookup, request: VerifyReceiptRequest) -> Result<VerifyReceiptResponse, Status> {
-    let node = &call.shared.node;
-    let mut checked = check(&request.receipt, &call.within(node.receipt_keys()).await?);
-    if checked == Err(Refused::UnknownKey) {
-        // This node may not know another node's newest key yet.
-        call.reading(ReadMode::Linearizable).await?;
-        checked = check(&request.receipt, &call.within(node.receipt_keys()).await?);
-    }
-    let answer = match checked {
+    let keys = call.within(call.shared.node.receipt_keys()).await?;
+    let answer = match check(&request.receipt, &keys) {
         Ok(checked) => valid(&checked),
         Err(refused) => VerifyReceiptResponse {
             verdict: refused.verdict().into(),
