@@ -13,6 +13,7 @@ pub(crate) mod members;
 mod pairing;
 mod remove;
 mod restrict;
+mod revocations;
 mod upgrade;
 
 use std::process::ExitCode;
@@ -113,6 +114,10 @@ pub enum Command {
     ///
     /// The options replace the node's whole assignment.
     Assign(restrict::Assign),
+    /// Check that every node applies the current revocation lists of the CAs
+    ///
+    /// Exit codes: 0 if all do; 1 if a node has other lists or does not respond.
+    Revocations(revocations::Args),
     /// Permanently withdraw the receipt keys of a removed node, so that none of its receipts verifies
     WithdrawReceiptKeys {
         #[command(flatten)]
@@ -191,6 +196,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Init { connect, peers } => init(&connect, peers, output).await,
         Command::Add { connect, peer, provincial } => add(&connect, peer, provincial, output).await,
         Command::Restrict(args) => restrict::restrict(args, output).await,
+        Command::Revocations(args) => revocations::run(args, output).await,
         Command::Assign(args) => restrict::assign(args, output).await,
         Command::WithdrawReceiptKeys { connect, node } => {
             restrict::withdraw_keys(&connect, node, output).await

@@ -173,7 +173,17 @@ async fn cluster_restriction_runbook_for_a_stolen_machine_works_as_printed() {
     let (mut new, mut enroll) = (Running(join.stdout(Stdio::piped()).spawn().unwrap()), String::new());
     BufReader::new(new.0.stdout.as_mut().unwrap()).read_line(&mut enroll).unwrap();
     let certs = folder.path().join("dancu-dev/certs");
-    center.does(&enroll.split_whitespace().skip(1).chain(["--folder", text(&certs)]).collect::<Vec<_>>());
+    let enroll: Vec<_> = enroll.split_whitespace().skip(1).chain(["--folder"]).collect();
+    // The nodes lack the list that a copy of the CAs writes. Lists differ by their time of issue, in seconds.
+    let copy = folder.path().join("copy");
+    assert!(std::process::Command::new("cp").arg("-a").args([&certs, &copy]).status().unwrap().success());
+    let differs = async || {
+        assert_eq!(run(["certs", "revoke", "node", "province-1", "--folder", text(&copy)]).0, 0);
+        (run(center.arguments(&["cluster", "revocations", "--folder", text(&copy)])).0 == 1).then_some(())
+    };
+    eventually("the lists to differ", TIMEOUT, differs).await;
+    center.fails(1, &[&enroll[..], &[text(&copy)]].concat(), "may still admit the revoked certificate");
+    center.does(&[&enroll[..], &[text(&certs)]].concat());
     let replacement =
         Clerk::at_address(&format!("127.0.0.1:{port}")).with(["--tls", text(&dev.folder("tls"))]);
     let serves = async || (run(replacement.arguments(&["person", "get", "--uid", "1"])).0 == 0).then_some(());

@@ -195,6 +195,14 @@ impl Content {
                 "it is empty, or a link to a missing file. Copy the CAs' revocation lists into it, or remove it if there are none",
             ));
         }
+        if flaw.is_none()
+            && purpose.listener.is_some()
+            && let Some(issuer) = revocation::foreign_issuer(&lists, &authorities)
+        {
+            flaw = Some(self.revoked.unusable(format!(
+                "it revokes nothing here, because it is from \"{issuer}\". Peers and clients have different lists"
+)));
+        }
         let verifier = Verifier::new(&authorities, &lists, &provider).map_err(|part| match part {
             Unusable::Authority(why) => self.authority.unusable(why),
             Unusable::List(why) => flaw.take().unwrap_or_else(|| self.revoked.unusable(why)),

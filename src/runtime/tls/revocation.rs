@@ -149,6 +149,17 @@ pub(super) fn check_kept(
     Ok(())
 }
 
+/// The issuer of a list, if none of the lists can apply to a certificate that `authorities` accept.
+pub(super) fn foreign_issuer(
+    lists: &[CertificateRevocationListDer<'_>],
+    authorities: &[CertificateDer<'_>],
+) -> Option<String> {
+    let lists = in_force(lists);
+    let applies =
+        lists.iter().any(|(der, list)| authorities.iter().any(|authority| may_trust(authority, der, list)));
+    lists.first().filter(|_| !applies).map(|(_, list)| chain::printable(list.issuer()))
+}
+
 /// The first list of each issuer, which is the one that rustls consults.
 fn in_force<'a>(
     lists: &'a [CertificateRevocationListDer<'a>],

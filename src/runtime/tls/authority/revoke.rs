@@ -12,8 +12,8 @@ use x509_parser::revocation_list::{CertificateRevocationList, RevokedCertificate
 use super::signer::{Signer, instant};
 use super::store::{Visibility, certificate, read, unusable, write};
 use super::{Authority, AuthorityError, CERTIFICATE, DAY, Result};
-use crate::tls::Principal;
 use crate::tls::files::{self, REVOKED};
+use crate::tls::{Expiry, Principal, revocation};
 
 /// The nominal validity of a revocation list. The next list replaces it sooner, and nodes accept an expired list.
 const CRL_VALIDITY: u64 = 10 * 365 * DAY;
@@ -38,6 +38,20 @@ impl Authority {
             return Err(AuthorityError::Unknown { folder: self.folder.clone(), holder: holder.clone() });
         }
         self.publish(std::iter::once(&self.signer).chain(&self.previous), &found)
+    }
+
+    /// The issuer and next update of each current list, as a node that applies it reports them.
+    ///
+    /// # Errors
+    /// When the lists are unreadable.
+    #[doc(hidden)]
+    pub fn revocation_lists(&self) -> Result<Vec<Expiry>> {
+        let path = self.folder.join(REVOKED);
+        if !path.exists() {
+            return Ok(Vec::new());
+        }
+        let lists = revocation::parse(read(&path)?.as_bytes()).map_err(unusable(&path))?;
+        Ok(revocation::expiries(&lists).collect())
     }
 
     /// Writes these CAs' lists with their existing entries plus `revoked`, and copies them to every subject's directory. Serial

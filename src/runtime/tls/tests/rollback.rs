@@ -83,3 +83,15 @@ fn older_list_is_rejected_during_a_rotation() {
     assert!(a.reload().unwrap());
     assert_rejected(&a, &older);
 }
+
+#[test]
+fn list_of_the_other_listener_is_a_flaw() {
+    let (folder, _) = certified(&["a"]);
+    let (clients, running) =
+        (Authority::init(folder.path(), TrustDomain::Clients, 1000).unwrap(), listener(&at(&folder, "a")));
+    clients.issue(&Principal::agency("A"), &[], 10).unwrap();
+    clients.revoke(&Principal::agency("A")).unwrap();
+    let wrong = fs::read_to_string(folder.path().join("clients/revoked.pem")).unwrap();
+    let error = reload(&running, &wrong).unwrap_err().to_string();
+    assert!(error.contains("revokes nothing here"), "{error}");
+}

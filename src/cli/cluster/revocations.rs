@@ -1,0 +1,121 @@
+//! `dancu cluster revocations`: checks that the nodes apply the CAs' current revocation lists.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use dancu_proto::cluster::{CertificatePart, NodeStatus};
+use dancu_runtime::tls::authority::{self, Authority};
+use dancu_runtime::tls::{Expiry, Principal, TrustDomain};
+use dancu_ui::Failure;
+use dancu_ui::cluster::name;
+use dancu_ui::connect::Connect;
+use dancu_ui::output::{Output, table, yes_or_no};
+use dancu_ui::readiness::poll;
+use serde_json::json;
+
+use super::members::read_status;
+
+/// How long a node may take to notice a new file.
+const RELOAD_TIME: Duration = Duration::from_secs(10);
+const CURRENT: &str = "current";
+
+/// Options of the command.
+#[derive(clap::Args)]
+pub struct Args {
+    #[command(flatten)]
+    connect: Connect,
+    /// Directory of the CAs
+    #[arg(long, value_name = "DIR", default_value = "dancu-certs")]
+    folder: PathBuf,
+}
+
+/// The current lists for one kind of listener.
+struct Lists {
+    listener: TrustDomain,
+    lists: Vec<Expiry>,
+}
+
+impl Lists {
+    fn read(folder: &Path, listener: TrustDomain) -> Result<Self, Failure> {
+        Ok(Self { listener, lists: Authority::open(folder, listener)?.revocation_lists()? })
+    }
+
+    /// Whether a node applies them, in one word.
+    fn state_at(&self, node: &NodeStatus) -> &'static str {
+        let Some(own) = node.certificates.iter().find(|it| it.listener == self.listener.name()) else {
+            return "unknown";
+        };
+        let applied = || own.expiries.iter().filter(|it| it.part() == CertificatePart::RevocationList);
+        let has = |list: &Expiry| applied().any(|it| it.name == list.name && it.ends_ms / 1000 == list.ends);
+        if self.lists.iter().all(has) { CURRENT } else { "differs" }
+    }
+}
+
+/// The status of the nodes, once all of them satisfy a condition or have had the time to.
+async fn settled(
+    connect: &Connect,
+    is_done: impl Fn(&NodeStatus) -> bool,
+) -> Result<Vec<NodeStatus>, Failure> {
+    let read = async || Ok::<_, Failure>(read_status(connect, false).await?.nodes);
+    match poll(RELOAD_TIME, async || Ok(Some(read().await?).filter(|nodes| nodes.iter().all(&is_done))))
+        .await?
+    {
+        Some(nodes) => Ok(nodes),
+        None => read().await,
+    }
+}
+
+pub(super) async fn run(Args { connect, folder }: Args, output: &Output) -> Result<ExitCode, Failure> {
+    let (peers, clients) =
+        (Lists::read(&folder, TrustDomain::Peers)?, Lists::read(&folder, TrustDomain::Clients)?);
+    if peers.lists.is_empty() && clients.lists.is_empty() {
+        return Err(Failure::Input(format!("the CAs in {} have revoked nothing", folder.display())));
+    }
+    let is_current = |node: &NodeStatus| [peers.state_at(node), clients.state_at(node)] == [CURRENT; 2];
+    let nodes = settled(&connect, is_current).await?;
+    if nodes.first().is_none_or(|asked| asked.removed || dancu_ui::cluster::id(asked) == 0) {
+        return Err(Failure::Unavailable("the contacted node is not a member of a cluster".to_owned()));
+    }
+    let all_current = nodes.iter().all(is_current);
+    let summary = match all_current {
+        true => "every node applies the current revocation lists",
+        false => "some nodes MAY ADMIT REVOKED CERTIFICATES: copy the current lists to them",
+    };
+    let rows = || nodes.iter().map(|it| [name(it), peers.state_at(it).into(), clients.state_at(it).into()]);
+    let object =
+        |[name, peers, clients]: [String; 3]| json!({ "name": name, "peers": peers, "clients": clients });
+    output.result(
+        || json!({ "current": all_current, "nodes": rows().map(object).collect::<Vec<_>>() }),
+        || {
+            format!(
+                "{summary}\n{}",
+                table(&["node", "peers", "clients"], rows().map(Vec::from).collect::<Vec<_>>())
+            )
+        },
+    )?;
+    Ok(yes_or_no(all_current))
+}
+
+/// An earlier certificate with a new node's name could act as that node, unless the voters reject it.
+pub(super) async fn check_predecessor(connect: &Connect, folder: &Path, new: &str) -> Result<(), Failure> {
+    let issued = authority::list(&folder.join(TrustDomain::Peers.name()))?;
+    let Some(earlier) = issued.iter().find(|it| it.holder == Some(Principal::node(new))) else {
+        return Ok(());
+    };
+    if !earlier.revoked {
+        dancu_ui::errln!(
+            "warning: an earlier certificate of {new} is not revoked, and can act as the new node until it expires"
+        );
+        return Ok(());
+    }
+    let lists = Lists::read(folder, TrustDomain::Peers)?;
+    let is_safe = |node: &NodeStatus| !node.voter || lists.state_at(node) == CURRENT;
+    match settled(connect, is_safe).await?.iter().find(|node| !is_safe(node)) {
+        None => Ok(()),
+        Some(voter) => Err(Failure::Negative(format!(
+            "{} may still admit the revoked certificate of {new}: see `dancu cluster revocations`, or choose a new name",
+            name(voter)
+        ))),
+    }
+}
