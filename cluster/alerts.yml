@@ -52,6 +52,7 @@ groups:
             and dancu_decisions_differ_total and dancu_disk_free_bytes and dancu_disk_size_bytes and dancu_is_leader
             and dancu_leader_changes_total and dancu_nodes_left_behind_total and dancu_overloaded_total
             and dancu_applied_index and dancu_projection_mismatches_total and dancu_learner_rollback_reports_total
+            and dancu_peer_denials_total
             and dancu_process_cpu_seconds_total and dancu_ready and dancu_recovery_unconfirmed and dancu_staleness_bound_seconds
             and on (job, instance) dancu_authority_expires_seconds
             and on (job, instance) dancu_certificate_expires_seconds
@@ -142,6 +143,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} decided a write differently from the leader"
           description: Compare `dancu cluster status` on all nodes. If one differs, remove it, empty its data directory and add it again.
+
+      - alert: DancuProvinceRefused
+        expr: increase(dancu_peer_denials_total[15m]) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} refused a message from a provincial node"
+          description: "`dancu cluster status` names the node. Unless its assignment explains the message, it may be compromised."
 
       # A learner's report cannot be verified, so it does not stop the node.
       - alert: DancuRollbackReported

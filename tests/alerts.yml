@@ -76,6 +76,7 @@ tests:
       - {series: 'dancu_nodes_left_behind_total{job="dancu",instance="a"}', values: '0+1x70 stale'}
       - {series: 'dancu_feed_behind_revisions{job="dancu",instance="a",feed="tax"}', values: '200000x70 stale'}
       - {series: 'dancu_overloaded_total{job="dancu",instance="a"}', values: '0+100x70 stale'}
+      - {series: 'dancu_peer_denials_total{job="dancu",instance="a"}', values: '0+1x60 stale'}
       - {series: 'dancu_learner_rollback_reports_total{job="dancu",instance="a"}', values: '1x70 stale'}
       - {series: 'dancu_projection_mismatches_total{job="dancu",instance="a"}', values: '1x70 stale'}
       - {series: 'dancu_grpc_requests_total{job="dancu",instance="a",code="OK"}', values: '0+1000x70 stale'}
@@ -112,6 +113,7 @@ tests:
           - {labels: '{alertname="DancuNothingCommitted"}', value: 1}
           - {labels: '{alertname="DancuOverloaded"}', value: 1}
           - {labels: '{alertname="DancuProjectionDiffers"}', value: 1}
+          - {labels: '{alertname="DancuProvinceRefused"}', value: 1}
           - {labels: '{alertname="DancuRevocationListStale"}', value: 1}
           - {labels: '{alertname="DancuRollbackReported"}', value: 1}
       # Facts that outlast the node are still reported. The other alerts give way to those about its absence.

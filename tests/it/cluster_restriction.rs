@@ -69,6 +69,9 @@ fn cluster_restriction_refers_what_a_province_may_not_serve() {
         &["cluster", "assign", "province-1", "--for-agency", "NOBODY"],
         "no agency has the ID NOBODY",
     );
+    let (_, _, warning) =
+        run(center.arguments(&["cluster", "assign", "province-1", "--for-agency", "BANK,HANOI"]));
+    assert!(warning.contains("agency BANK is not limited") && !warning.contains("HANOI"), "{warning}");
     center.fails(1, &["cluster", "assign", "central-2", "--backup"], "is a voter");
     province.does(&["cluster", "assign", "province-1", "--province", "Hà Nội"]);
     assert_eq!(province.does(&["cluster", "restrict"])["restricted"], true);

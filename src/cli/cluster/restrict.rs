@@ -84,7 +84,19 @@ pub(super) async fn assign(args: Assign, output: &Output) -> Result<ExitCode, Fa
     let node = nodes.iter().find(|node| typed.parse() == Ok(id(node))).map_or(typed, name);
     let agencies = args.for_agency.iter().map(|id| id.trim().to_owned()).collect();
     let assignment = NodeAssignment { node, provinces: args.province, agencies, backup: args.backup };
-    show(&args.connect.client()?.assign_node(assignment).await?, &nodes, output)
+    let client = args.connect.client()?;
+    let known = client.read_policies().await?;
+    for agency in known.agencies.iter().filter(|it| assignment.agencies.contains(&it.agency_id)) {
+        let writes =
+            known.policies.iter().any(|it| agency.policies.contains(&it.name) && !it.operations.is_empty());
+        if writes && agency.provinces.is_empty() && agency.communes.is_empty() {
+            dancu_ui::errln!(
+                "warning: agency {} is not limited to any province, so this node can act nationwide in its name",
+                agency.agency_id
+            );
+        }
+    }
+    show(&client.assign_node(assignment).await?, &nodes, output)
 }
 
 fn show(restriction: &Restriction, nodes: &[NodeStatus], output: &Output) -> Result<ExitCode, Failure> {

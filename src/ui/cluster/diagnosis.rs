@@ -22,8 +22,8 @@ use dancu_runtime::tls::TrustDomain;
 
 use super::advice::Urgency;
 use super::backup::{self, BackupHealth};
-use super::certificates;
 use super::status::audit_backlog;
+use super::{certificates, restriction};
 use crate::language::{localize, tr};
 use crate::m;
 
@@ -134,7 +134,10 @@ impl Diagnosis {
         let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
         let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
         let service = service.and(former_cluster(nodes)).and(nodes.iter().find_map(encryption_problem));
+        let suspects = names(restriction::suspects(nodes, now_ms))
+            .map(|nodes| localize(m::RestrictionSuspects { nodes }));
         let service = service
+            .and(suspects)
             .and(missing_revocation_list(nodes))
             .and(nodes.iter().find_map(overdue_backlog))
             .and(missing_tls(nodes))

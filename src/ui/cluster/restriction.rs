@@ -9,8 +9,10 @@ use crate::language::{localize, tr};
 use crate::output::{grouped, table};
 use crate::{m, time};
 
-/// The status lists this many kinds of refused message. Its JSON has all of them.
-const MOST_LISTED: usize = 20;
+/// The status lists this many kinds of refused message for each member. Its JSON has all of them.
+const MOST_LISTED: usize = 5;
+/// A refusal needs attention for this long, as in the alerting rule.
+const RECENT_MS: u64 = 15 * 60_000;
 
 /// The restriction according to the most up-to-date node that reports one.
 pub fn current(nodes: &[NodeStatus]) -> Option<&Restriction> {
@@ -42,21 +44,35 @@ pub(super) fn remarks(nodes: &[NodeStatus]) -> Vec<String> {
     let Some(restriction) = current(nodes).filter(|_| provincial(nodes).next().is_some()) else {
         return Vec::new();
     };
+    let refusals = nodes.iter().flat_map(|node| refusals_of(&name(node), nodes));
+    [summary(restriction).to_owned()].into_iter().chain(refusals).collect()
+}
+
+fn refusals_of(node: &str, nodes: &[NodeStatus]) -> Vec<String> {
     let mut totals = BTreeMap::<_, (u64, u64)>::new();
-    for it in nodes.iter().flat_map(|node| &node.refusals) {
-        let (count, last_ms) = totals.entry((!it.enforced, it.node.as_str(), it.what.as_str())).or_default();
+    for it in nodes.iter().flat_map(|by| &by.refusals).filter(|it| it.node == node) {
+        let (count, last_ms) = totals.entry((!it.enforced, it.what.as_str())).or_default();
         (*count, *last_ms) = (count.saturating_add(it.count), it.last_ms.max(*last_ms));
     }
     let more = (totals.len() > MOST_LISTED)
         .then(|| localize(m::RestrictionMore { count: totals.len() - MOST_LISTED }));
-    let lines = totals.into_iter().take(MOST_LISTED).map(|((was_accepted, node, what), (count, last_ms))| {
+    let lines = totals.into_iter().take(MOST_LISTED).map(|((was_accepted, what), (count, last_ms))| {
         let (count, time) = (grouped(count), time::local(last_ms));
         match was_accepted {
             true => localize(m::RestrictionWouldRefuse { node, what, count, time }),
             false => localize(m::RestrictionRefused { node, what, count, time }),
         }
     });
-    [summary(restriction).to_owned()].into_iter().chain(lines).chain(more).collect()
+    lines.chain(more).collect()
+}
+
+/// The members from which a node has recently refused a message.
+pub(super) fn suspects(nodes: &[NodeStatus], now_ms: u64) -> impl Iterator<Item = &NodeStatus> {
+    let recent = nodes
+        .iter()
+        .flat_map(|by| &by.refusals)
+        .filter(move |it| it.enforced && now_ms.saturating_sub(it.last_ms) < RECENT_MS);
+    nodes.iter().filter(move |node| recent.clone().any(|it| it.node == name(node)))
 }
 
 fn provincial(nodes: &[NodeStatus]) -> impl Iterator<Item = &NodeStatus> {

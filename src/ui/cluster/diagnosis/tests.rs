@@ -435,3 +435,18 @@ fn central_nodes_that_do_not_vote_are_named() {
     assert!(finding == Finding::Well && text.contains("do not vote: n2 and n4."), "{text}");
     assert_eq!(Diagnosis::of_problems(&cluster, now_ms()).text, "all well: 4 nodes");
 }
+
+#[test]
+fn recent_refusal_of_a_member_needs_attention() {
+    for (node, enforced, minutes, expected) in [
+        ("n2", true, 14, Finding::Trouble),
+        ("n2", true, 15, Finding::Well),
+        ("n2", false, 0, Finding::Well),
+        ("removed", true, 0, Finding::Well),
+    ] {
+        let mut nodes = nodes(&[Leader], &[Learner]);
+        nodes[0].refusals =
+            vec![dancu_proto::cluster::PeerRefusal { node: node.to_owned(), enforced, ..Default::default() }];
+        assert_eq!(Diagnosis::at(&nodes, minutes * 60_000).finding, expected, "{node} {enforced} {minutes}");
+    }
+}

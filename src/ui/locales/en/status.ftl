@@ -27,3 +27,4 @@ restriction-off = provincial nodes are NOT RESTRICTED: each can change policies 
 restriction-would-refuse = would refuse from { $node }: { $what } ({ $count }, last at { $time })
 restriction-refused = refused from { $node }: { $what } ({ $count }, last at { $time })
 restriction-more = and { $count } more, which --json lists
+restriction-suspects = { $nodes } sent messages that were refused, and may be compromised: see below

@@ -27,3 +27,4 @@ restriction-off = các nút cấp tỉnh CHƯA BỊ GIỚI HẠN: mỗi nút đ�
 restriction-would-refuse = sẽ từ chối từ { $node }: { $what } ({ $count } lần, gần nhất lúc { $time })
 restriction-refused = đã từ chối từ { $node }: { $what } ({ $count } lần, gần nhất lúc { $time })
 restriction-more = và { $count } mục khác, xem bằng --json
+restriction-suspects = { $nodes } đã gửi thông điệp bị từ chối và có thể đã bị chiếm quyền: xem bên dưới

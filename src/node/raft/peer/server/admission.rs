@@ -57,9 +57,8 @@ impl PeerService {
 /// Classifies a caller whose id means nothing in this cluster, by its name alone. Without TLS, it could be any voter.
 fn of_any_cluster(replica: &Replica, certified: Option<&str>) -> Peer {
     let is_caller = |(member, votes): &(Member, bool)| certified.map_or(*votes, |name| member.name == name);
-    match leader::members(&replica.raft).into_iter().find(is_caller) {
-        Some((member, true)) => Peer::new(member.node_id, member.name, Standing::Voter),
-        Some((member, false)) => Peer::new(member.node_id, member.name, Standing::Learner),
-        None => Peer::new(0, certified.unwrap_or_default().to_owned(), Standing::Stranger),
-    }
+    let found = leader::members(&replica.raft).into_iter().find(is_caller);
+    found
+        .and_then(|(member, _)| replica.as_member(member.node_id))
+        .unwrap_or_else(|| Peer::new(0, certified.unwrap_or_default().to_owned(), Standing::Stranger))
 }
