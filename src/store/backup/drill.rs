@@ -29,7 +29,7 @@ use crate::storage::state::{Digest, StateOptions, StateStore};
 /// How often to check whether the archive has reached the entry that is to be compared.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long to wait for the archive to reach that entry.
+/// How long to wait for the archive to reach that entry, and how far its audit trail may lag behind its log.
 const TIMEOUT: Duration = Duration::from_mins(5);
 
 /// The state of the running cluster, which the restored state must match.
@@ -49,7 +49,7 @@ pub struct DrillResult {
     /// When it ended, in milliseconds since 1970-01-01T00:00:00Z.
     pub at_ms: u64,
     /// Whether the drill passed: the restored state matched the cluster's, no object that it needed was damaged, and the audit trail
-    /// has everything that the central nodes had when it was last archived.
+    /// has everything that the central nodes had at most five minutes earlier.
     pub passed: bool,
     /// Why the drill failed; empty if it passed.
     pub detail: String,
@@ -87,12 +87,12 @@ pub async fn drill(
     expected: &Expected,
     progress: impl FnMut(Progress),
 ) -> Result<DrillResult, BackupError> {
-    wait_for(source.archive(), expected.index).await?;
+    let archived_ms = wait_for(source.archive(), expected.index).await?;
     let started = Instant::now();
     let found = restored(source, folder, expected.index, progress).await;
     let (detail, digest, audit_trail) = match found {
         Ok((digest, trail)) => {
-            let mut all = vec![faults(source, expected, &digest), trail_faults(&trail)];
+            let mut all = vec![faults(source, expected, &digest), trail_faults(&trail, archived_ms)];
             all.retain(|fault| !fault.is_empty());
             (all.join("; "), Some(digest), Some(trail))
         }
@@ -112,11 +112,12 @@ pub async fn drill(
     Ok(result)
 }
 
-async fn wait_for(archive: &Archive, index: u64) -> Result<(), BackupError> {
+/// Waits until the archive has an entry, and returns the time up to which it has the log.
+async fn wait_for(archive: &Archive, index: u64) -> Result<u64, BackupError> {
     let started = Instant::now();
     loop {
-        if archive.newest().await?.is_some_and(|newest| newest.index >= index) {
-            return Ok(());
+        if let Some(newest) = archive.newest().await?.filter(|newest| newest.index >= index) {
+            return Ok(newest.at_ms);
         }
         if started.elapsed() > TIMEOUT {
             return Err(BackupError::Input(format!(
@@ -145,8 +146,12 @@ async fn restored(
 }
 
 /// Describes why the audit trail fails the drill; empty if it passes.
-fn trail_faults(trail: &TrailReport) -> String {
+fn trail_faults(trail: &TrailReport, archived_ms: u64) -> String {
+    let lag = Duration::from_millis(archived_ms.saturating_sub(trail.newest_ms.unwrap_or(0)));
     match (trail.problems.as_slice(), trail.missing.as_slice()) {
+        ([], []) if lag > TIMEOUT && !trail.is_absent() => {
+            "the audit trail in the backup is out of date".to_owned()
+        }
         ([], []) => String::new(),
         ([], _) => "the backup lacks a part of the audit trail".to_owned(),
         (problems, _) => format!("the audit trail in the backup is damaged: {}", problems.join("; ")),
@@ -215,4 +220,19 @@ fn verified(text: &[u8], key_id: &str) -> Option<DrillResult> {
     let key = PublicKey::parse(&signed.key).ok().filter(|key| key.id() == key_id)?;
     let is_signed = key.signed(signed.result.as_bytes(), &unhex(&signed.signature)?);
     is_signed.then(|| serde_json::from_str(&signed.result).ok()).flatten()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn audit_trail_that_is_no_longer_archived_fails_the_drill() {
+        let trail = TrailReport { newest_ms: Some(1000), ..TrailReport::default() };
+        assert_eq!(
+            [0, 301_000, 301_001].map(|at_ms| trail_faults(&trail, at_ms).is_empty()),
+            [true, true, false]
+        );
+        assert_eq!(trail_faults(&TrailReport::default(), u64::MAX), "", "a backup of an earlier release");
+    }
 }
