@@ -119,6 +119,8 @@ pub enum Command {
     /// Exit codes: 0 if all do; 1 if a node has other lists or does not respond.
     Revocations(revocations::Args),
     /// Permanently withdraw the receipt keys of a removed node, so that none of its receipts verifies
+    ///
+    /// No new node can have its name afterward.
     WithdrawReceiptKeys {
         #[command(flatten)]
         connect: Connect,

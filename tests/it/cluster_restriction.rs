@@ -166,7 +166,7 @@ async fn cluster_restriction_runbook_for_a_stolen_machine_works_as_printed() {
 
     let printed = page.lines().find(|line| line.starts_with("dancu cluster join")).unwrap();
     let (mut join, port) =
-        (dancu(printed.replace("province-1.dancu.example", "127.0.0.1").split(' ').skip(1)), base_port());
+        (dancu(printed.replace("province-1b.dancu.example", "127.0.0.1").split(' ').skip(1)), base_port());
     join.args(["--foreground", "--directory"])
         .arg(folder.path().join("new"))
         .env("DANCU_DATA_DIR", folder.path().join("new/data"));
@@ -176,22 +176,19 @@ async fn cluster_restriction_runbook_for_a_stolen_machine_works_as_printed() {
     let (mut new, mut enroll) = (Running(join.stdout(Stdio::piped()).spawn().unwrap()), String::new());
     BufReader::new(new.0.stdout.as_mut().unwrap()).read_line(&mut enroll).unwrap();
     let certs = folder.path().join("dancu-dev/certs");
-    let enroll: Vec<_> = enroll.split_whitespace().skip(1).chain(["--folder"]).collect();
-    // The nodes lack the list that a copy of the CAs writes. Lists differ by their time of issue, in seconds.
-    let copy = folder.path().join("copy");
-    assert!(std::process::Command::new("cp").arg("-a").args([&certs, &copy]).status().unwrap().success());
-    let differs = async || {
-        assert_eq!(run(["certs", "revoke", "node", "province-1", "--folder", text(&copy)]).0, 0);
-        (run(center.arguments(&["cluster", "revocations", "--folder", text(&copy)])).0 == 1).then_some(())
-    };
-    eventually("the lists to differ", TIMEOUT, differs).await;
-    center.fails(1, &[&enroll[..], &[text(&copy)]].concat(), "may still admit the revoked certificate");
-    center.does(&[&enroll[..], &[text(&certs)]].concat());
+    center.does(&enroll.split_whitespace().skip(1).chain(["--folder", text(&certs)]).collect::<Vec<_>>());
+    let assign = page.lines().find(|line| line.starts_with("dancu cluster assign province-1b")).unwrap();
+    center.does(&assign.split(' ').skip(1).chain(["--for-agency", "dancu-dev"]).collect::<Vec<_>>());
     let replacement =
         Clerk::at_address(&format!("127.0.0.1:{port}")).with(["--tls", text(&dev.folder("tls"))]);
     let serves = async || (run(replacement.arguments(&["person", "get", "--uid", "1"])).0 == 0).then_some(());
     eventually("the replacement to serve", TIMEOUT, serves).await;
     assert_eq!(create_via(&replacement, &center, 2), 5);
+
+    // Only the replacement has certificate directories of its own, so it misses this revocation.
+    assert_eq!(run(["certs", "revoke", "node", "province-1", "--folder", text(&certs)]).0, 0);
+    let found = center.ends(1, &["cluster", "revocations", "--folder", text(&certs)]);
+    assert_eq!([&found["nodes"][0]["peers"], &found["nodes"][3]["peers"]], ["current", "differs"], "{found}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -56,7 +56,6 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
             let request = approved(&code, &signed, &name, &address)?;
             check_name_is_free(&connect, &name).await?;
             check_cas_belong_to_cluster(&connect, &folder)?;
-            super::revocations::check_predecessor(&connect, &folder, &name).await?;
             let grant = code.sign(&issue(&folder, &request)?);
             let sent = fetch::send(&address, PATH, Some(grant), limit).await;
             sent.map_err(|error| {

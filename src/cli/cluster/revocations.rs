@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use dancu_proto::cluster::{CertificatePart, NodeStatus};
-use dancu_runtime::tls::authority::{self, Authority};
-use dancu_runtime::tls::{Expiry, Principal, TrustDomain};
+use dancu_runtime::tls::authority::Authority;
+use dancu_runtime::tls::{Expiry, TrustDomain};
 use dancu_ui::Failure;
 use dancu_ui::cluster::name;
 use dancu_ui::connect::Connect;
@@ -95,27 +95,4 @@ pub(super) async fn run(Args { connect, folder }: Args, output: &Output) -> Resu
         },
     )?;
     Ok(yes_or_no(all_current))
-}
-
-/// An earlier certificate with a new node's name could act as that node, unless the voters reject it.
-pub(super) async fn check_predecessor(connect: &Connect, folder: &Path, new: &str) -> Result<(), Failure> {
-    let issued = authority::list(&folder.join(TrustDomain::Peers.name()))?;
-    let Some(earlier) = issued.iter().find(|it| it.holder == Some(Principal::node(new))) else {
-        return Ok(());
-    };
-    if !earlier.revoked {
-        dancu_ui::errln!(
-            "warning: an earlier certificate of {new} is not revoked, and can act as the new node until it expires"
-        );
-        return Ok(());
-    }
-    let lists = Lists::read(folder, TrustDomain::Peers)?;
-    let is_safe = |node: &NodeStatus| !node.voter || lists.state_at(node) == CURRENT;
-    match settled(connect, is_safe).await?.iter().find(|node| !is_safe(node)) {
-        None => Ok(()),
-        Some(voter) => Err(Failure::Negative(format!(
-            "{} may still admit the revoked certificate of {new}: see `dancu cluster revocations`, or choose a new name",
-            name(voter)
-        ))),
-    }
 }

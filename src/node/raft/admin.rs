@@ -212,7 +212,7 @@ impl Replica {
             self.confirm_membership(Instant::now() + TIMEOUT).await?;
             return self.member_named(member.node_id);
         }
-        self.check_role(&member)?;
+        self.check_name_and_role(&member)?;
         if answer.cluster_id.is_empty() {
             self.supports_level(&answer, &member.name)?;
             self.free_name(&member.name, address).await?;

@@ -72,15 +72,22 @@ impl Replica {
         })
     }
 
-    /// Checks the role that a new member states for itself. A certificate has only a name, so in a restricted cluster a name that
-    /// was provincial stays so.
-    pub(super) fn check_role(&self, new: &Member) -> Result<(), Error> {
-        let name = &new.name;
+    /// Checks the name and role that a new member states for itself. A certificate has only a name. The name of a stolen node is
+    /// therefore never used again, and in a restricted cluster a name that was provincial stays so.
+    pub(super) fn check_name_and_role(&self, new: &Member) -> Result<(), Error> {
+        let (name, policies) = (&new.name, self.state.view().policies().clone());
+        if self
+            .nodes_named(name)?
+            .iter()
+            .any(|(id, _)| policies.restriction().withdrawn_node_ids.contains(id))
+        {
+            return Err(state(format!(
+                "the keys of a node named {name} were withdrawn, and its certificate could act as this node. Choose a new name"
+            )));
+        }
         match new.role() {
             NodeRole::Unspecified => Err(state(format!("{name} states no role"))),
-            NodeRole::Central
-                if self.state.view().policies().restriction().enabled && self.is_provincial_name(name)? =>
-            {
+            NodeRole::Central if policies.restriction().enabled && self.is_provincial_name(name)? => {
                 Err(state(format!(
                     "{name} is the name of a provincial node, but its setting `role` is central. A central node needs a new name"
                 )))

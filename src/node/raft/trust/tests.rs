@@ -340,6 +340,11 @@ async fn new_node_chooses_neither_its_id_nor_its_role() {
     site.cluster.nodes[6].join(cluster_id, u64::MAX, Lineage::default()).await.unwrap();
     let refused = site.cluster.add(address).await.unwrap_err().to_string();
     assert!(refused.contains("did not give it that id"), "{refused}");
+
+    let node = "removed".to_owned();
+    site.admin(AdminOp::WithdrawKeys(dancu_proto::cluster::WithdrawReceiptKeysRequest { node })).await;
+    let refused = site.cluster.add(site.cluster.address(5)).await.unwrap_err().to_string();
+    assert!(refused.contains("Choose a new name"), "{refused}");
     site.cluster.stop().await;
 }
 

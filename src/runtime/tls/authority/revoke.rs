@@ -62,6 +62,10 @@ impl Authority {
         revoked: &[CertificateDer<'_>],
     ) -> Result<()> {
         let path = self.folder.join(REVOKED);
+        // Lists are compared by their next update, so even two within one second must differ.
+        let earlier =
+            self.revocation_lists().unwrap_or_default().into_iter().map(|list| list.ends.saturating_add(1));
+        let next_update = earlier.fold(files::now() + CRL_VALIDITY, u64::max);
         let mut lists = String::new();
         for signer in signers {
             let mut entries = self.revoked(signer)?;
@@ -72,7 +76,7 @@ impl Authority {
                     entries.push(entry(serial_number, files::now()));
                 }
             }
-            lists += &signed(signer, entries).map_err(unusable(&path))?;
+            lists += &signed(signer, entries, next_update).map_err(unusable(&path))?;
         }
         write(&path, &lists, Visibility::Public)?;
         self.folders()?.iter().try_for_each(|folder| self.copy_revocations_to(folder))
@@ -114,11 +118,15 @@ fn entry(serial_number: SerialNumber, revoked: u64) -> RevokedCertParams {
 }
 
 /// Signs a revocation list with these entries and returns it as PEM.
-fn signed(signer: &Signer, revoked: Vec<RevokedCertParams>) -> std::result::Result<String, rcgen::Error> {
+fn signed(
+    signer: &Signer,
+    revoked: Vec<RevokedCertParams>,
+    next_update: u64,
+) -> std::result::Result<String, rcgen::Error> {
     let now = files::now();
     let list = CertificateRevocationListParams {
         this_update: instant(now).into(),
-        next_update: instant(now + CRL_VALIDITY).into(),
+        next_update: instant(next_update).into(),
         crl_number: SerialNumber::from(now),
         issuing_distribution_point: None,
         revoked_certs: revoked,

@@ -95,3 +95,13 @@ fn list_of_the_other_listener_is_a_flaw() {
     let error = reload(&running, &wrong).unwrap_err().to_string();
     assert!(error.contains("revokes nothing here"), "{error}");
 }
+
+#[test]
+fn each_list_has_a_later_next_update() {
+    let (_folder, authority) = certified(&["a", "b", "c"]);
+    let updates = ["a", "b", "c"].map(|name| {
+        authority.revoke(&Principal::node(name)).unwrap();
+        authority.revocation_lists().unwrap()[0].ends
+    });
+    assert!(updates.is_sorted_by(|one, next| one < next), "{updates:?}");
+}
