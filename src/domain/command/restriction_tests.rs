@@ -29,7 +29,7 @@ fn restricted() -> Register {
         law: "a law".into(),
         purposes: vec!["*".into()],
         legal_bases: vec![LegalBasis::Unspecified.into()],
-        operations: vec![Operation::Move.into()],
+        operations: vec![Operation::Move.into(), Operation::Create.into()],
         ..AccessPolicy::default()
     };
     let bank = Agency {
@@ -125,6 +125,20 @@ fn moves_from_other_provinces_are_limited() {
         );
         assert_eq!(r.counters.revision > before, expected, "{node} {uid} {kind:?}");
     }
+}
+
+#[test]
+fn new_residents_of_other_provinces_are_limited() {
+    let r = &mut restricted();
+    let used = Row::Calls(CallsRow { day: NOW_MS / DAY_MS, calls: OUTSIDERS - 1 });
+    r.policy_rows.insert(PolicyKey::Share(4, "outsiders".into()), PolicyRow { row: Some(used) });
+    let found = [(1, "79"), (1_000_002, "79"), (2_000_003, "24")].map(|(number, province)| {
+        let (mut person, mut home) = (citizen(number), dancu_testkit::people::residence("house"));
+        home.unit_code = province.to_owned();
+        person.permanent_residence = Some(home);
+        is_within_share(r, &via(4, "OWN", Op::Write(create(person))))
+    });
+    assert_eq!(found, [true, false, true]);
 }
 
 #[test]

@@ -20,7 +20,7 @@ use crate::units;
 const QUOTA_DIVISOR: u64 = 4;
 /// For how many people a node may count failed verification attempts or officers' reads, per agency and day.
 pub(super) const CHARGED_PEOPLE: u64 = 10_000;
-/// How many records of people from other provinces a node's agencies may change per day.
+/// How many records of people from other provinces a node's agencies may create or change per day.
 pub(super) const OUTSIDERS: u64 = 1_000;
 
 /// What a command takes from a share.
@@ -82,7 +82,7 @@ fn cost<V>(
     (amount > 0).then(|| Cost { share: format!("{kind} {agency}"), amount, limit })
 }
 
-/// The number of changed records that were neither within the agency's reach nor at home in one of the provinces.
+/// The number of new or changed records that were neither within the agency's reach nor at home in one of the provinces.
 fn outsiders<V>(at: &CommandContext<'_, V>, provinces: &[String], effects: &[Effect]) -> u64 {
     let is_outsider = |person: &Person| {
         let mut homes = person.permanent_residence.iter().flat_map(units::communes_of);
@@ -90,7 +90,8 @@ fn outsiders<V>(at: &CommandContext<'_, V>, provinces: &[String], effects: &[Eff
             && !homes.any(|home| provinces.iter().any(|own| own == home.province_code))
     };
     let changed = effects.iter().filter_map(|effect| match effect {
-        Effect::PutPerson { previous, .. } => previous.as_ref()?.person.as_ref(),
+        Effect::PutPerson { previous: Some(previous), .. } => previous.person.as_ref(),
+        Effect::PutPerson { row, .. } => row.person.as_ref(),
         _ => None,
     });
     changed.filter(|person| is_outsider(person)).count() as u64
