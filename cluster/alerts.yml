@@ -149,7 +149,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} refused a message from a provincial node"
-          description: "`dancu cluster status` names the node. Unless its assignment explains the message, it may be compromised."
+          description: "The log names the sender. Unless its assignment explains the message, it may be compromised."
 
       # A learner's report cannot be verified, so it does not stop the node.
       - alert: DancuRollbackReported

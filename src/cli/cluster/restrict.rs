@@ -6,7 +6,7 @@ use dancu_domain::units;
 use dancu_proto::cluster::{NodeAssignment, NodeStatus, RestrictRequest, Restriction};
 use dancu_proto::registry::UnitEdition;
 use dancu_ui::Failure;
-use dancu_ui::cluster::{Diagnosis, Finding, backup, id, name, restriction};
+use dancu_ui::cluster::{backup, id, name, restriction};
 use dancu_ui::connect::Connect;
 use dancu_ui::json::whole;
 use dancu_ui::output::{Output, folded};
@@ -72,12 +72,11 @@ pub(super) async fn restrict(
 pub(super) async fn assign(args: Assign, output: &Output) -> Result<ExitCode, Failure> {
     let nodes = read_status(&args.connect, false).await?.nodes;
     let Some(typed) = args.node else {
-        let Diagnosis { finding, text } = Diagnosis::of(&nodes);
-        if finding == Finding::NoWrites {
-            return Err(Failure::Unavailable(format!("the current assignments are unknown. {text}")));
-        }
         let unknown = || {
-            Failure::Negative("no node reports its assignments: form or upgrade the cluster first".to_owned())
+            Failure::Unavailable(
+                "the assignments are unknown: the cluster has no quorum, or runs an earlier release"
+                    .to_owned(),
+            )
         };
         return show(restriction::current(&nodes).ok_or_else(unknown)?, &nodes, output);
     };

@@ -220,7 +220,7 @@ impl Replica {
             self.metrics.learner_rollback_reports_total.inc();
             let what =
                 format!("reports that the data directory of {} is an outdated copy", self.identity.name);
-            self.trust.refusals.count(&by.name, what, true, self.state.view().policies().restriction());
+            self.trust.refusals.count(by, what, true, self.state.view().policies().restriction());
         }
     }
 

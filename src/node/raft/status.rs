@@ -252,7 +252,7 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         stall: replica.stalls.current().filter(|_| replica.in_service().is_ok()),
         backup: replica.archiving.as_ref().map(|archiving| archiving.status(&replica.metrics)),
         encryption: Some(encryption::status(replica)),
-        refusals: replica.trust.refusals.list(&restriction),
+        refusals: replica.trust.refusals.list(&restriction, |id| replica.known_member(id).is_some()),
         restriction: Some(restriction),
         ..NodeStatus::default()
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use dancu_proto::cluster::{NodeRole, NodeStatus, Restriction};
 
-use super::name;
+use super::{Diagnosis, Finding, name};
 use crate::language::{localize, tr};
 use crate::output::{grouped, table};
 use crate::{m, time};
@@ -14,8 +14,11 @@ const MOST_LISTED: usize = 5;
 /// A refusal needs attention for this long, as in the alerting rule.
 const RECENT_MS: u64 = 15 * 60_000;
 
-/// The restriction according to the most up-to-date node that reports one.
+/// The restriction according to the most up-to-date node that reports one. Without a quorum, it is unknown.
 pub fn current(nodes: &[NodeStatus]) -> Option<&Restriction> {
+    if Diagnosis::of_service(nodes).finding == Finding::NoWrites {
+        return None;
+    }
     let reported = nodes.iter().filter_map(|node| Some((node, node.restriction.as_ref()?)));
     reported.max_by_key(|(node, _)| (node.voter, node.applied_index)).map(|(_, restriction)| restriction)
 }
@@ -41,11 +44,9 @@ pub fn assignments(restriction: &Restriction, nodes: &[NodeStatus]) -> Option<St
 
 /// The lines for the status: whether the restriction is on, and what the nodes have refused or would refuse.
 pub(super) fn remarks(nodes: &[NodeStatus]) -> Vec<String> {
-    let Some(restriction) = current(nodes).filter(|_| provincial(nodes).next().is_some()) else {
-        return Vec::new();
-    };
+    let restriction = current(nodes).filter(|_| provincial(nodes).next().is_some());
     let refusals = nodes.iter().flat_map(|node| refusals_of(&name(node), nodes));
-    [summary(restriction).to_owned()].into_iter().chain(refusals).collect()
+    restriction.map(|it| summary(it).to_owned()).into_iter().chain(refusals).collect()
 }
 
 fn refusals_of(node: &str, nodes: &[NodeStatus]) -> Vec<String> {

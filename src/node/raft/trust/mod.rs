@@ -79,7 +79,7 @@ impl Replica {
         };
         // Other nodes are also denied in normal operation, around the moment at which they join, leave or are promoted.
         if peer.standing == Standing::Learner && peer.is_provincial {
-            self.trust.refusals.count(&peer.name, rule.to_string(), is_denied, view.policies().restriction());
+            self.trust.refusals.count(peer, rule.to_string(), is_denied, view.policies().restriction());
             self.metrics.peer_denials_total.inc_by(is_denied.into());
         }
         if is_denied { Err(format!("{peer}, and may not send {rule}")) } else { Ok(()) }

@@ -77,6 +77,8 @@ pub enum Verdict {
 impl<'a> Rule<'a> {
     /// For a command that no correct node sends.
     pub const MALFORMED: Self = Self { what: "malformed commands", who: Who::Nobody };
+    /// For a call whose id is not that of the certificate's holder.
+    pub const IMPERSONATION: Self = Self { what: "calls as another node", who: Who::Nobody };
 
     pub fn of_rpc(rpc: Rpc) -> Self {
         let who = match rpc {

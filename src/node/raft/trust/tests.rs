@@ -328,6 +328,21 @@ async fn node_without_a_quorum_follows_an_unknown_leader_but_never_a_province() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn province_that_poses_as_another_node_is_reported_until_it_is_removed() {
+    let site = Site::start().await;
+    for id in [2, 4, 9] {
+        let caller = site.caller("learner", id, 0);
+        site.leader().pass(deadline()).await.unwrap();
+        assert!(!caller.may(Rpc::Vote, Vec::new()).await);
+    }
+    let refusals = site.cluster.nodes[0].status().refusals;
+    assert!(matches!(&refusals[..], [it] if it.node == "learner" && it.count == 3), "{refusals:?}");
+    site.admin(AdminOp::Remove(RemoveNodeRequest { node_id: 3, force: true, poll: false })).await;
+    assert_eq!(site.cluster.nodes[0].status().refusals, []);
+    site.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn new_node_chooses_neither_its_id_nor_its_role() {
     let mut site = Site::start().await;
     site.restrict().await;

@@ -47,6 +47,14 @@ impl PeerService {
                 .classify(auth::check(request.metadata(), &replica.identity)?, certified)
                 .map_err(fatal)?,
         };
+        let is_unknown_id = peer.standing == Standing::Stranger && !peer.may_have_changed;
+        if certified.is_some_and(|name| name != peer.name || is_unknown_id) {
+            // Refused in the name of the real sender, so that the status reports it.
+            let holder = of_any_cluster(replica, certified);
+            if holder.is_provincial {
+                replica.authorize(&holder, Rule::IMPERSONATION).map_err(Status::permission_denied)?;
+            }
+        }
         let named = Member { name: peer.name.clone(), ..Member::default() };
         auth::check_holder(request.extensions(), self.node.tls.is_some(), &named)?;
         replica.authorize(&peer, Rule::of_rpc(rpc)).map_err(Status::permission_denied)?;
