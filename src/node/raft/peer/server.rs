@@ -347,8 +347,9 @@ impl Peer for PeerService {
         // In its own task, so that a broken connection does not waste the whole transfer.
         let (installing, metrics) = (self.installing.clone().lock_owned().await, metrics.clone());
         let installed = tokio::spawn(async move {
+            let is_new = matches!(received, Offered::Arriving(_));
             let response = install(&replica, vote, received).await;
-            metrics.snapshots_installed_total.inc_by(u64::from(response.is_ok()));
+            metrics.snapshots_installed_total.inc_by(u64::from(is_new && response.is_ok()));
             drop(installing);
             response
         });
