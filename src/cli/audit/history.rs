@@ -113,7 +113,8 @@ impl<T> SearchResults<T> {
         let Self { accesses, coverage, more } = self;
         let code = output.result(
             || {
-                json!({ "accesses": accesses.iter().map(json).collect::<Vec<_>>(),
+                json!({
+                    "accesses": accesses.iter().map(json).collect::<Vec<_>>(),
                     "more": more,
                     "coverage": coverage.iter().map(whole).collect::<Vec<_>>(),
                 })

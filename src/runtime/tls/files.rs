@@ -201,7 +201,7 @@ impl Content {
         {
             flaw = Some(self.revoked.unusable(format!(
                 "it revokes nothing here, because it is from \"{issuer}\". Peers and clients have different lists"
-)));
+            )));
         }
         let verifier = Verifier::new(&authorities, &lists, &provider).map_err(|part| match part {
             Unusable::Authority(why) => self.authority.unusable(why),
