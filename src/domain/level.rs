@@ -54,7 +54,8 @@
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
 //! stores the messages and the nodes compare their databases. [`as_released`] converts a rejection to its original wording.
-//! From version 2 on, only the leader evaluates commands, so rules may differ between releases.
+//! From version 2 on, only the leader evaluates commands, so rules may differ between releases. A release has only its current rules,
+//! which need version 5, so the first write to the registry raises a cluster of versions 2 to 4.
 //!
 //! To add a version, add a row to this table and a match arm to [`added`], and raise [`HIGHEST`]. For each new kind of command,
 //! make [`needed`] return the version that the command requires.
@@ -126,6 +127,17 @@ const CONFIRMED_BEFORE_VERSION_4: usize = 16;
 
 /// The same for builds before [`FACTS`].
 const CONFIRMED_BEFORE_FACTS: usize = 32;
+
+/// Whether writes follow the current rules. Otherwise, they follow the frozen rules of the logs that contain commands.
+pub(crate) fn has_current_rules(level: u32) -> bool {
+    level >= CHANGES
+}
+
+/// Whether a cluster must be raised before it accepts writes to the registry, because its rows cannot hold what the rules produce.
+#[doc(hidden)]
+pub fn is_read_only(level: u32) -> bool {
+    (CHANGES..FACTS).contains(&level)
+}
 
 /// Whether this build supports a cluster version.
 pub fn is_known(level: u32) -> bool {

@@ -9,7 +9,6 @@ use super::marriage::younger;
 use super::{Step, Stop, View, checks, is_stated_spouse};
 use crate::date::{day_of, surely_before, years_after};
 use crate::law::{ADOPTED_BY_KIN_UNDER, ADOPTED_UNDER, ADOPTER_OLDER_BY};
-use crate::level::{CHANGES, VERSION_4};
 
 /// Records an adoption. An adopter who is already that parent of the child is left unchanged.
 pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) -> Step<V> {
@@ -31,7 +30,7 @@ pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) ->
         if let Some(before) = before {
             unlink(people.take(before, "adoption.child", "adoption.child")?, RelationKind::Child, child);
         }
-        if people.stamp.counters.level >= VERSION_4 {
+        if people.has_current_rules() {
             remove_stated_child(people, child, kind)?;
         }
         if relation(people.get(child), kind).is_some() && people.may_warn(&[]) {
@@ -48,7 +47,7 @@ pub(super) fn adopt<V: View>(people: &mut Drafts<'_, V>, adoption: &Adoption) ->
     let remaining = [RelationKind::Mother, RelationKind::Father].map(|kind| linked(people.get(child), kind));
     for (kind, key, field) in new {
         let adopter = become_parent(people, child, kind, key, field)?;
-        if people.stamp.counters.level >= CHANGES && !may_adopt(people, adopter, child, remaining) {
+        if people.has_current_rules() && !may_adopt(people, adopter, child, remaining) {
             people.doubts.push((Doubt::AdopterAge, field));
         }
     }

@@ -12,7 +12,6 @@ use super::drafts::Drafts;
 use super::links::{link, linked, relation, remove};
 use super::{Step, Stop, View, checks, inheritance, numbers, protected_fields, spouse};
 use crate::consistency::exists_today;
-use crate::level::{CHANGES, FACTS, VERSION_4};
 use crate::{date, facts, units};
 
 /// Records a birth.
@@ -30,31 +29,30 @@ pub(super) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<
         let parent = become_parent(people, uid, kind, key, field)?;
         check_parent_was_alive(kind, people.get(parent), &born, field)?;
     }
-    if people.stamp.counters.level >= CHANGES {
-        raise_warnings(people, uid, &born)?;
-        inheritance::descent(people, uid);
-    }
+
     if let Some(new) = &birth.new_personal_id {
         numbers::generate(people, uid, new, "birth.new_personal_id")?;
     }
-    if people.stamp.counters.level >= VERSION_4 {
-        inheritance::nationality(people, uid)?;
-        inheritance::residence(people, uid)?;
-        let child = people.edit(uid);
-        if child.birth_registration_place.is_none() {
-            child.birth_registration_place = registration_place(&child.personal_id);
-        }
+    if !people.has_current_rules() {
+        return Ok(());
     }
-    if people.stamp.counters.level >= FACTS {
-        for holder in people.drafts().keys().copied().collect::<Vec<_>>() {
-            let is_by_birth = |it: &&mut Fact| match it.kind() {
-                FactKind::Parentage => holder == uid || it.other_uid == uid,
-                kind => holder == uid && kind == FactKind::Nationality,
-            };
-            people.change_facts(holder, |all, _| {
-                all.iter_mut().filter(is_by_birth).for_each(|it| it.since = Some(born));
-            });
-        }
+    raise_warnings(people, uid, &born)?;
+    inheritance::descent(people, uid);
+    inheritance::nationality(people, uid)?;
+    inheritance::residence(people, uid)?;
+    let child = people.edit(uid);
+    if child.birth_registration_place.is_none() {
+        child.birth_registration_place = registration_place(&child.personal_id);
+    }
+
+    for holder in people.drafts().keys().copied().collect::<Vec<_>>() {
+        let is_by_birth = |it: &&mut Fact| match it.kind() {
+            FactKind::Parentage => holder == uid || it.other_uid == uid,
+            kind => holder == uid && kind == FactKind::Nationality,
+        };
+        people.change_facts(holder, |all, _| {
+            all.iter_mut().filter(is_by_birth).for_each(|it| it.since = Some(born));
+        });
     }
     Ok(())
 }

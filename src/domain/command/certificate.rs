@@ -8,11 +8,10 @@ use super::drafts::Drafts;
 use super::{Alias, Step, Stop, View, is_stated_spouse};
 use crate::credential::{is_certificate, is_same_certificate};
 use crate::facts;
-use crate::level::FACTS;
 
 /// Whether the number of this type of credential may have several holders in the current cluster version.
 pub(super) fn is_shared<V: View>(people: &Drafts<'_, V>, kind: i32) -> bool {
-    people.stamp.counters.level >= FACTS && CredentialType::try_from(kind).is_ok_and(is_certificate)
+    people.has_current_rules() && CredentialType::try_from(kind).is_ok_and(is_certificate)
 }
 
 /// The holders of a number, each with their certificate.

@@ -10,7 +10,6 @@ use dancu_proto::store::{CheckedWrite, PersonRow};
 use super::context::CommandContext;
 use super::veiled::Veiled;
 use super::{Decision, Effect, Step, Stop, View, decision, write};
-use crate::level::FACTS;
 use crate::{editions, validate};
 
 /// The most records in a preview.
@@ -34,7 +33,7 @@ pub(super) fn decide<V: View>(
     let person_uid = if written.changed { 0 } else { written.person_uid };
     let outcome =
         Written { person_uid, changed: written.changed, unusual: written.unusual, ..Written::default() };
-    let has_preview = wants_preview && at.counters.level >= FACTS && licence.may_read_whole().is_ok();
+    let has_preview = wants_preview && licence.may_read_whole().is_ok();
     let changes = if has_preview { preview(at, write)? } else { Vec::new() };
     let needs_approval = licence.needs_approval(write);
     let reply = if needs_approval || !changes.is_empty() {

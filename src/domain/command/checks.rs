@@ -36,7 +36,6 @@ use super::links::{has_link, is_link, linked};
 use super::{Step, Stop, View, plates};
 use crate::credential::{has_ended, is_for_citizens, is_ruled_out, issued_after, may_be_citizen};
 use crate::fields::RESIDENCE_SINCE;
-use crate::level::{CHANGES, VERSION_4};
 use crate::policy::located;
 use crate::{date, facts};
 
@@ -66,7 +65,7 @@ pub(super) fn all<V: View>(people: &Drafts<'_, V>) -> Step<V> {
         {
             move_date(people, &draft.after, moved, &at(draft, RESIDENCE_SINCE))?;
         }
-        if people.stamp.counters.level >= VERSION_4 {
+        if people.has_current_rules() {
             nationalities(draft)?;
             removed_nationality(people, draft)?;
             revival(people, draft)?;
@@ -116,10 +115,10 @@ fn removed_nationality<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V
     Ok(())
 }
 
-/// Checks the issue dates of new documents, or of all documents if the birth date changed. Applies from [`CHANGES`] on.
+/// Checks the issue dates of new documents, or of all documents if the birth date changed.
 fn check_issue_dates<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Result<(), Rejection> {
     let person = &draft.after;
-    if people.stamp.counters.level < CHANGES {
+    if !people.has_current_rules() {
         return Ok(());
     }
     let held = draft.before().filter(|before| before.birth_date == person.birth_date);

@@ -9,19 +9,15 @@ use dancu_proto::registry::{
 
 use super::death::has_married_after;
 use super::drafts::{Draft, Drafts};
-use super::{Step, View, legacy};
+use super::{Step, View};
 use crate::date::{surely_before, years_after};
 use crate::facts;
-use crate::level::FACTS;
 
 /// Whether a write dates a death before a marriage or the last move, or the last move before the previous one. New records are not
 /// checked.
 pub(super) fn is_broken<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, bool> {
-    if people.stamp.counters.level < FACTS {
-        return legacy::chronology::is_broken(people, draft);
-    }
     let after = &draft.after;
-    let Some(before) = draft.before() else { return Ok(false) };
+    let Some(before) = draft.before().filter(|_| people.has_current_rules()) else { return Ok(false) };
     let is_redated = before.permanent_residence_since != after.permanent_residence_since;
     if !is_redated && before.physical_status == after.physical_status {
         return Ok(false);
@@ -55,7 +51,7 @@ pub(super) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Opt
         people.kind,
         Death | Deregistration | Divorce | Marriage | Move | NationalityChange | Recognition
     );
-    if people.stamp.counters.level < FACTS || !is_dated {
+    if !is_dated || !people.has_current_rules() {
         return None;
     }
     let (all, source) = (people.facts(draft.after.uid), people.fact_source());

@@ -28,7 +28,7 @@ use super::marriage_tests::{couple, dies, imported, lives, marries, marries_unre
 use super::model::Register;
 use super::people_tests::moves_to;
 use super::tests::{applied, import, patch, record, refused, update};
-use crate::level::VERSION_4;
+use crate::level::HIGHEST;
 
 fn grounds() -> Option<Grounds> {
     Some(Grounds { reason: "a mistake".into(), legal_basis: "12/2026".into() })
@@ -49,9 +49,9 @@ fn warnings(r: &Register, write: Kind) -> Vec<Doubt> {
     doubts(&mut r.clone(), context(), write)
 }
 
-fn before_version_4(r: &Register) -> Register {
+fn with_old_rules(r: &Register) -> Register {
     let mut earlier = r.clone();
-    earlier.counters.level = VERSION_4 - 1;
+    earlier.counters.level = 1;
     earlier
 }
 
@@ -64,11 +64,12 @@ fn death_is_undone_by_a_correction_only_if_it_cannot_be_annulled() {
     let replaces = update(Key::PersonUid(1), alive, 0).write.unwrap();
     for write in [revives(), replaces, sets_status(PhysicalStatusKind::Missing, Some("2026"))] {
         assert_eq!(refused(&run(&mut r, write.clone())), (EventConflict, "person.physical_status"));
-        applied(&run(&mut before_version_4(&r), write));
+        applied(&run(&mut with_old_rules(&r), write));
     }
     let mut r = couple();
-    r.counters.level = VERSION_4;
+    r.counters.level = 1;
     applied(&run(&mut r, dies(1, "2026-06-05")));
+    r.counters.level = HIGHEST;
     r.history.clear();
     applied(&run(&mut r, revives()));
     let outcome = run(&mut r, lives(1));
@@ -109,7 +110,7 @@ fn merge_does_not_lose_an_imported_marriage() {
         let outcome = run(&mut r, merge(1, 2));
         assert_eq!(outcome.rejection().unwrap().message(), api::MERGE_LOSES_MARRIAGE.into());
         assert_eq!(warnings(&r, merge(2, 1)), NONE, "the other record is kept");
-        applied(&run(&mut before_version_4(&r), merge(1, 2)));
+        applied(&run(&mut with_old_rules(&r), merge(1, 2)));
     }
 }
 
@@ -133,7 +134,7 @@ fn merge_does_not_cancel_the_only_personal_id() {
             api::MERGE_LOSES_PERSONAL_ID.into()
         );
         assert_eq!(warnings(&r, merge(2, 1)), NONE, "the other record is kept");
-        applied(&run(&mut before_version_4(&r), merge(1, 2)));
+        applied(&run(&mut with_old_rules(&r), merge(1, 2)));
     }
 }
 
@@ -180,7 +181,7 @@ fn consent_is_not_granted_through_a_key_of_a_duplicate() {
     applied(&run(&mut r, merge(1, 2)));
     let rejected = [Err(EventConflict); 4];
     assert_eq!([1, 2, 3].map(|n| covered(&r, n)), [[Ok(1); 4], rejected, rejected]);
-    assert_eq!(covered(&before_version_4(&r), 2), [Ok(1); 4]);
+    assert_eq!(covered(&with_old_rules(&r), 2), [Ok(1); 4]);
     let annul = AnnulMerge { duplicate: key(2), grounds: grounds(), household: None };
     applied(&run(&mut r, event(Life::AnnulMerge(annul))));
     assert_eq!([1, 2, 3].map(|n| covered(&r, n)), [[Ok(1); 4], [Ok(2); 4], rejected]);
@@ -191,7 +192,7 @@ fn missing_person_grants_no_consent() {
     let mut r = couple();
     applied(&run(&mut r, sets_status(PhysicalStatusKind::Missing, Some("2026"))));
     assert_eq!(consents(&r, Key::PersonUid(1)), Err(ErrorReason::PersonInactive));
-    assert_eq!(consents(&before_version_4(&r), Key::PersonUid(1)), Ok(1));
+    assert_eq!(consents(&with_old_rules(&r), Key::PersonUid(1)), Ok(1));
 }
 
 #[test]
@@ -224,7 +225,6 @@ fn renewed_temporary_residence_keeps_the_days_that_it_covered() {
         (held, ["2025-01-01", "2026-01-31"], ["2025-01-01", "2026-01-31"]),
     ] {
         assert_eq!(period(&mut couple(), [held, new]), [expected.map(day)], "{new:?}");
-        assert_eq!(period(&mut before_version_4(&couple()), [held, new]), [new.map(day)], "{new:?}");
     }
 }
 
@@ -376,7 +376,6 @@ fn changes_to_a_household_are_named() {
         (dies(2, "2026-06-15"), NONE),
     ] {
         assert_eq!(warnings(&r, write.clone()), expected);
-        assert_eq!(warnings(&before_version_4(&r), write.clone()), NONE);
         applied(&run(&mut r.clone(), write));
     }
 }

@@ -15,7 +15,6 @@ use super::aliases::name_of;
 use super::drafts::Drafts;
 use super::identity::may_be_one;
 use super::{Step, Stop, View, protected_fields, revision_of};
-use crate::level::{CHANGES, VERSION_4};
 use crate::matching::VIETNAMESE;
 
 /// The maximum number of namesakes (same name and birth date) compared with a new person who has no personal id.
@@ -97,7 +96,7 @@ fn may_compare<V: View>(people: &Drafts<'_, V>, row: &Arc<PersonRow>, existing: 
     let mut version = row.clone();
     for _ in 0..OWN_VERSIONS {
         let is_own = version.written_by.as_ref().is_some_and(|by| by.agency_id == origin.context.agency_id);
-        if !is_own || people.stamp.counters.level < CHANGES {
+        if !is_own || !people.has_current_rules() {
             return Ok(is_own);
         }
         let before = people.view.version_before(existing.uid, revision_of(&version)).map_err(Stop::View)?;
@@ -148,7 +147,7 @@ fn namesake<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<
 /// has no dates of moves and may omit the nationality VN, but it must still match the records that it created.
 fn as_imported<V: View>(people: &Drafts<'_, V>, existing: &Person, sent: &Person) -> Person {
     let mut stated = protected_fields::stated(existing);
-    if people.stamp.counters.level >= VERSION_4 {
+    if people.has_current_rules() {
         if sent.nationalities.is_empty() && stated.nationalities == [VIETNAMESE] {
             stated.nationalities.clear();
         }

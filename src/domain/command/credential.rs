@@ -2,7 +2,7 @@
 //!
 //! The status can change between VALID and SUSPENDED in both directions, and from either to REVOKED, which is final.
 //!
-//! From cluster version [`VERSION_4`] on, the number of a revoked or expired credential can be issued again, because a replacement
+//! The number of a revoked or expired credential can be issued again, because a replacement
 //! for a lost identity card has the same number. The new credential takes the place of the old one, which stays in the history.
 //! Only the issue date tells the two apart, so no write may give the new one the old one's date:
 //!
@@ -33,7 +33,7 @@ use crate::credential::{
     carries_personal_id, has_ended, is_for_citizens, is_later, is_released, is_ruled_out,
 };
 use crate::date;
-use crate::level::{FACTS, VERSION_4};
+use crate::level::has_current_rules;
 use crate::validate::CREDENTIALS;
 
 const NUMBER: &str = "issue.number";
@@ -53,7 +53,7 @@ fn issue<V: View>(people: &mut Drafts<'_, V>, change: &ChangeCredential, credent
         return Stop::rejected(ErrorReason::PersonInactive, "key", api::PERSON_DECEASED);
     }
     let (today, level) = (today(people), people.stamp.counters.level);
-    if level >= VERSION_4 {
+    if has_current_rules(level) {
         may_hold::<V>(people.get(uid), credential)?;
         plates::check(
             people,
@@ -76,7 +76,7 @@ fn issue<V: View>(people: &mut Drafts<'_, V>, change: &ChangeCredential, credent
     if person.credentials.len() >= CREDENTIALS {
         make_space(person, &today, level);
     }
-    if level >= VERSION_4 && person.credentials.len() >= CREDENTIALS {
+    if has_current_rules(level) && person.credentials.len() >= CREDENTIALS {
         return Stop::rejected(ErrorReason::TooLarge, "person.credentials", api::CREDENTIAL_LIST_FULL);
     }
     person.credentials.push(Credential {
@@ -111,7 +111,7 @@ fn take_over<V: View>(
     new: &Credential,
 ) -> Step<V, Option<Credential>> {
     let taken = |field, detail| Stop::rejected(ErrorReason::IdentifierTaken, field, detail);
-    if people.stamp.counters.level < VERSION_4 {
+    if !people.has_current_rules() {
         return taken(NUMBER, api::CREDENTIAL_ALREADY_ISSUED);
     }
     let is_transfer = former != uid && new.r#type() == CredentialType::VehicleRegistration;
@@ -148,18 +148,18 @@ fn had_ended_by(credential: &Credential, day: &PartialDate) -> bool {
 /// Drops the oldest credential that has ended, if there is one. The history still has it.
 fn make_space(person: &mut Person, today: &PartialDate, level: u32) {
     // The registry forgets a dropped number. An identity card's number will be issued again, so a card goes last.
-    let is_card = |held: &Credential| level >= VERSION_4 && person.has_personal_id(&held.number);
-    let may_go = if level >= VERSION_4 { is_released } else { has_ended };
+    let is_card = |held: &Credential| has_current_rules(level) && person.has_personal_id(&held.number);
+    let may_go = if has_current_rules(level) { is_released } else { has_ended };
     let ended = person.credentials.iter().enumerate().filter(|(_, held)| may_go(held, today));
     if let Some((oldest, _)) = ended.min_by_key(|(_, held)| is_card(held)) {
         person.credentials.remove(oldest);
     }
 }
 
-/// The date of the write: in Viet Nam, or in UTC before cluster version [`VERSION_4`].
+/// The date of the write: in Viet Nam, or in UTC in old logs.
 fn today<V: View>(people: &Drafts<'_, V>) -> PartialDate {
     let counters = people.stamp.counters;
-    if counters.level < VERSION_4 {
+    if !has_current_rules(counters.level) {
         date::day_of(counters.time_ms)
     } else {
         date::day_in_viet_nam(counters.time_ms)
@@ -185,7 +185,7 @@ fn update_held<V: View>(people: &mut Drafts<'_, V>, uid: u64, update: &Credentia
     let level = people.stamp.counters.level;
     let credential = held(people.edit(uid), (update.r#type, &update.number), "update")?;
     let is_revoked = credential.status() == CredentialStatus::Revoked;
-    if level >= VERSION_4 && is_revoked && credential.issued_on != update.issued_on {
+    if has_current_rules(level) && is_revoked && credential.issued_on != update.issued_on {
         let detail = api::CREDENTIAL_REVOKED_ISSUE_DATE;
         return Stop::rejected(ErrorReason::EventConflict, "update.issued_on", detail);
     }
@@ -195,7 +195,8 @@ fn update_held<V: View>(people: &mut Drafts<'_, V>, uid: u64, update: &Credentia
     ];
     let Credential { status, status_since, reissued, replaced_issued_on, .. } = *credential;
     *credential = Credential { status, status_since, reissued, replaced_issued_on, ..update.clone() };
-    let removed = dates.into_iter().find(|(_, was, is)| level >= VERSION_4 && was.is_some() && is.is_none());
+    let removed =
+        dates.into_iter().find(|(_, was, is)| has_current_rules(level) && was.is_some() && is.is_none());
     people.doubts.extend(removed.map(|(field, ..)| (Doubt::DatesRemoved, field)));
     Ok(())
 }
@@ -210,7 +211,7 @@ fn set_status<V: View>(
     let (key, level) = (change.credential.clone().unwrap_or_default(), people.stamp.counters.level);
     for uid in draft_holders(people, (key.r#type, &key.number), holder, FIELD)? {
         // The documents of a deactivated person can be withdrawn, but not put back into force.
-        if level < FACTS || change.status() == CredentialStatus::Valid {
+        if !has_current_rules(level) || change.status() == CredentialStatus::Valid {
             in_use(people.get(people.first), FIELD)?;
         }
         change_status::<V>(held(people.edit(uid), (key.r#type, &key.number), FIELD)?, change, level)?;
@@ -227,7 +228,7 @@ fn change_status<V: View>(
     let is_backdated =
         change.since.zip(credential.status_since).is_some_and(|(is, was)| date::surely_before(&is, &was));
     match (credential.status(), change.status()) {
-        (Suspended, Valid) if level >= VERSION_4 && is_backdated => {
+        (Suspended, Valid) if has_current_rules(level) && is_backdated => {
             return Stop::rejected(
                 ErrorReason::EventConflict,
                 "status.since",
@@ -308,7 +309,7 @@ mod tests {
     use super::*;
     use crate::credential::verdict_as_presented;
     use crate::date::tests::date;
-    use crate::level::CHANGES;
+    use crate::level::HIGHEST;
 
     const ID: &str = "001090000001";
     const CARD: (CredentialType, &str) = (CredentialType::IdentityCard, ID);
@@ -373,7 +374,7 @@ mod tests {
 
     #[test]
     fn lost_card_is_replaced_and_then_fails() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         let level = EidLevel::EidLevel2.into();
         let open = || Kind::Eid(ChangeEid { key: key(1), level, on: Some(TODAY), ..ChangeEid::default() });
         applied(&r.write(issue(1, of(CARD, 2024))));
@@ -389,7 +390,7 @@ mod tests {
 
     #[test]
     fn only_a_document_that_has_ended_is_issued_again_and_only_with_a_later_date() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         let (in_use, too_early) =
             ((ErrorReason::IdentifierTaken, NUMBER), (ErrorReason::IdentifierTaken, "issue.issued_on"));
         let until = |day| Credential { expires_on: Some(date(2026, 9, day)), ..of(CARD, 2024) };
@@ -410,7 +411,7 @@ mod tests {
 
     #[test]
     fn no_update_or_import_revives_a_lost_card() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         let forged =
             Credential { reissued: true, replaced_issued_on: Some(date(2000, 1, 1)), ..of(CARD, 2024) };
         for write in [issue(1, forged.clone()), update(forged.clone())] {
@@ -429,7 +430,7 @@ mod tests {
         // A mistyped date can still be corrected.
         applied(&r.write(update(of(CARD, 2025))));
         let mut imported = Register::default();
-        imported.counters.level = VERSION_4;
+        imported.counters.level = HIGHEST;
         applied(&imported.write(create(Person { person_status: 0, ..record(&r, 1) })));
         for r in [&r, &imported] {
             use CredentialVerdict::{InForce, IssueDateRequired, Replaced};
@@ -440,7 +441,7 @@ mod tests {
 
     #[test]
     fn vehicle_passes_to_a_buyer_an_heir_and_back() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         let owners = |r: &Register| [1, 2, 3].map(|uid| record(r, uid).credentials.len());
         applied(&r.write(issue(1, of(CAR, 2020))));
         assert_eq!(refused(&r.write(issue(2, of(CAR, 2021)))), (ErrorReason::IdentifierTaken, NUMBER));
@@ -462,7 +463,7 @@ mod tests {
 
     #[test]
     fn province_takes_over_a_vehicle_without_learning_about_its_former_owner() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         let home =
             Address { unit_code: "79".into(), unit_edition: UnitEdition::V34.into(), ..Address::default() };
         applied(&r.write(create(Person { permanent_residence: Some(home), ..plain_person("Hoa", "") })));
@@ -496,7 +497,7 @@ mod tests {
 
     #[test]
     fn annulled_merge_does_not_bring_back_a_sold_vehicle() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         applied(&r.write(create(Person { credentials: vec![of(CAR, 2020)], ..plain_person("Hoa", "") })));
         let context = RequestContext { confirmed: (1..=16).collect(), ..context() };
         let grounds = Some(Grounds { reason: "two people".into(), legal_basis: "12/2026".into() });
@@ -516,15 +517,15 @@ mod tests {
         const OTHER: &str = "001090000002";
         for kind in [IdentityCard, CitizenIdCard, Cmnd12, IdentityCertificate] {
             for (uid, number) in [(1, OTHER), (2, ID)] {
-                let outcome = three(VERSION_4).write(issue(uid, of((kind, number), 2024)));
+                let outcome = three(HIGHEST).write(issue(uid, of((kind, number), 2024)));
                 assert_eq!(refused(&outcome), (ErrorReason::EventConflict, NUMBER));
             }
         }
-        applied(&three(VERSION_4 - 1).write(issue(2, of(CARD, 2024))));
-        let outcome = three(VERSION_4).write(issue(1, of((IdentityCertificate, ID), 2024)));
+        applied(&three(1).write(issue(2, of(CARD, 2024))));
+        let outcome = three(HIGHEST).write(issue(1, of((IdentityCertificate, ID), 2024)));
         assert_eq!(outcome.rejection().unwrap().message(), api::CREDENTIAL_CERTIFICATE_OF_CITIZEN.into());
         for nationality in ["XXA", "XXX", "FR"] {
-            let mut r = three(VERSION_4);
+            let mut r = three(HIGHEST);
             let nationalities = vec![nationality.to_owned()];
             applied(&r.write(create(Person { nationalities, ..plain_person("Hoa", OTHER) })));
             let outcome = r.write(issue(4, of((IdentityCard, OTHER), 2024)));
@@ -543,8 +544,8 @@ mod tests {
         };
         let level = EidLevel::EidLevel1.into();
         let open = || Kind::Eid(ChangeEid { key: key(4), level, on: Some(TODAY), ..ChangeEid::default() });
-        applied(&run(&mut misfiled(VERSION_4 - 1), open()));
-        let mut r = misfiled(VERSION_4);
+        applied(&run(&mut misfiled(1), open()));
+        let mut r = misfiled(HIGHEST);
         assert_eq!(refused(&run(&mut r, open())), (ErrorReason::EventConflict, "level"));
         assert_eq!(refused(&r.write(issue(1, of(CARD, 2024)))), (ErrorReason::IdentifierTaken, NUMBER));
         applied(&r.write(revoke(CARD)));
@@ -559,7 +560,7 @@ mod tests {
         let expired = Credential { expires_on: Some(date(2024, 3, 1)), ..of(CAR, 2020) };
         for ending in [release_car(2025), update(expired)] {
             let ended = || {
-                let mut r = three(VERSION_4);
+                let mut r = three(HIGHEST);
                 applied(&r.write(issue(1, of(CAR, 2020))));
                 applied(&r.write(ending.clone()));
                 r
@@ -580,10 +581,10 @@ mod tests {
             r
         };
         for undated in [of(CAR, 2010), Credential { issued_on: None, ..dated.clone() }] {
-            let (mut r, removal) = (issued(VERSION_4), update(undated));
+            let (mut r, removal) = (issued(HIGHEST), update(undated));
             let outcome = r.write(removal.clone());
             assert_eq!(outcome.rejection().unwrap().doubts().collect::<Vec<_>>(), [Doubt::DatesRemoved]);
-            applied(&issued(VERSION_4 - 1).write(removal.clone()));
+            applied(&issued(1).write(removal.clone()));
             let context = RequestContext { confirmed: vec![Doubt::DatesRemoved.into()], ..context() };
             applied(&run_as(&mut r, context, removal.write.unwrap()));
         }
@@ -595,7 +596,7 @@ mod tests {
         for (kind, first, then) in
             [(IdentityCard, "VN", "KR"), (Cmnd12, "VN", "XXA"), (IdentityCertificate, "XXX", "VN")]
         {
-            let mut r = three(VERSION_4);
+            let mut r = three(HIGHEST);
             for write in [becomes(&[first]), issue(1, of((kind, ID), 2024)), becomes(&[]), becomes(&[then])] {
                 applied(&r.write(write));
             }
@@ -607,7 +608,7 @@ mod tests {
 
     #[test]
     fn suspension_outlasts_the_expiry() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         applied(&r.write(issue(1, Credential { expires_on: Some(date(2024, 3, 1)), ..of(CAR, 2020) })));
         applied(&r.write(set(CAR, CredentialStatus::Suspended)));
         for write in
@@ -620,7 +621,7 @@ mod tests {
                 applied(&r.write(write.clone()));
             }
         }
-        for (level, left) in [(VERSION_4, 1), (VERSION_4 - 1, 0)] {
+        for (level, left) in [(HIGHEST, 1), (1, 0)] {
             let mut lan = record(&r, 1);
             make_space(&mut lan, &TODAY, level);
             assert_eq!(lan.credentials.len(), left);
@@ -641,15 +642,15 @@ mod tests {
             ))
         };
         for early in [date(2026, 9, 20), date(2026, 8, 0), date(2025, 0, 0)] {
-            assert_eq!(refused(&lift(VERSION_4, early)), (ErrorReason::EventConflict, "status.since"));
-            applied(&lift(VERSION_4 - 1, early));
+            assert_eq!(refused(&lift(HIGHEST, early)), (ErrorReason::EventConflict, "status.since"));
+            applied(&lift(1, early));
         }
-        applied(&lift(VERSION_4, TODAY));
+        applied(&lift(HIGHEST, TODAY));
     }
 
     #[test]
     fn full_list_names_the_remedy() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         for number in 0..CREDENTIALS {
             applied(&r.write(issue(1, of((CredentialType::Vaccination, &number.to_string()), 2024))));
         }
@@ -661,7 +662,7 @@ mod tests {
 
     #[test]
     fn full_list_keeps_a_revoked_identity_card_longest() {
-        let mut r = three(VERSION_4);
+        let mut r = three(HIGHEST);
         applied(&r.write(issue(1, of(CARD, 2024))));
         for number in 1..CREDENTIALS {
             applied(&r.write(issue(1, of((CredentialType::Vaccination, &number.to_string()), 2024))));
@@ -688,17 +689,17 @@ mod tests {
         for (credential, field, released) in cases {
             let added = create(Person { credentials: vec![credential.clone()], ..plain_person("Hoa", "") });
             for (write, at) in [(issue(1, credential), "issue"), (added, "person.credentials[0]")] {
-                let mut r = three(VERSION_4);
+                let mut r = three(HIGHEST);
                 applied(&r.write(becomes(&["XXX"])));
                 applied(&r.write(write.clone()));
-                for level in 0..VERSION_4 {
+                for level in 0..=1 {
                     let outcome = three(level).write(write.clone());
                     assert_eq!(refused(&outcome).1, format!("{at}.{field}"), "version {level}");
                     assert!(outcome.rejection().unwrap().message().released().contains(released));
                 }
             }
         }
-        for level in 0..VERSION_4 {
+        for level in 0..=1 {
             let mut r = three(level);
             let named = CredentialKey { r#type: PractisingCertificate.into(), number: "Đ1".into() };
             let by_number = patch(Key::Credential(named), &["phone_numbers"], Person::default(), 0);
@@ -716,7 +717,7 @@ mod tests {
 
         #[test]
         fn revoked_card_never_verifies_again(steps in prop::collection::vec((0..5u8, 2015..2027u32), 1..40)) {
-            let mut r = three(VERSION_4);
+            let mut r = three(HIGHEST);
             applied(&r.write(issue(1, of(CARD, 2015))));
             let mut lost = Vec::new();
             for (step, year) in steps {
@@ -741,7 +742,7 @@ mod tests {
     #[test]
     fn papers_are_issued_between_birth_and_today() {
         let mut r = register([plain_person("Lan", "")]);
-        (r.counters.level, r.counters.time_ms) = (CHANGES, 1_790_000_000_000);
+        (r.counters.level, r.counters.time_ms) = (HIGHEST, 1_790_000_000_000);
         let paper = |number: &str, year: u32| Credential {
             r#type: CredentialType::Passport.into(),
             number: number.into(),
@@ -765,9 +766,9 @@ mod tests {
         let reborn = Person { birth_date: born(1995), ..Person::default() };
         let outcome = r.write(patch(Key::PersonUid(1), &["birth_date"], reborn, 0));
         assert_eq!(refused(&outcome), early);
-        r.counters.level = CHANGES - 1;
+        r.counters.level = 1;
         applied(&run(&mut r, change(Change::Issue(paper("C3", 1970)))));
-        r.counters.level = CHANGES;
+        r.counters.level = HIGHEST;
         let phone = Person { phone_numbers: vec!["0901234567".into()], ..Person::default() };
         applied(&r.write(patch(Key::PersonUid(1), &["phone_numbers"], phone, 0)));
         applied(&run(&mut r, change(Change::Issue(paper("C4", 2001)))));

@@ -22,8 +22,7 @@
 //! Warnings are checked after all other rules. Each must be confirmed individually: a confirmation suppresses only the warning
 //! that it specifies.
 //!
-//! Which warnings are raised also depends on the cluster version. Version 1 enables the values of the `Doubt` enum up to and
-//! including `LATER_CHANGES`, version 2 those up to `FORMER_UNIT`, version 4 those up to `NO_HEAD`, and version 5 the rest.
+//! Cluster version 0 raises no warnings, and version 1 only the values of the `Doubt` enum up to `LATER_CHANGES`.
 //!
 //! Names are compared with the string matching rules in [`crate::matching`], so a change there also changes which writes raise a
 //! warning.
@@ -43,7 +42,7 @@ use super::marriage::younger;
 use super::{Step, View, chronology, duplicates};
 use crate::consistency::are_close_births;
 use crate::date;
-use crate::level::{CHANGES, MARRIAGE_DAYS};
+use crate::level::has_current_rules;
 
 /// The minimum plausible age of a parent at a child's birth, in years.
 const MIN_PARENT_AGE: u32 = 12;
@@ -157,7 +156,7 @@ pub(super) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
         return Err(raised.rejection().into());
     }
     // Older builds would drop the warnings from the stored reply.
-    let unusual = raised.unusual.into_iter().filter(|_| level >= MARRIAGE_DAYS);
+    let unusual = raised.unusual.into_iter().filter(|_| has_current_rules(level));
     Ok(unusual.collect())
 }
 
@@ -201,7 +200,7 @@ fn has_close_sibling<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, 
     let child = &draft.after;
     let is_born = draft.before().is_none_or(|before| before.birth_date != child.birth_date);
     let mother = linked(child, RelationKind::Mother).filter(|_| is_born);
-    let Some(mother) = mother.filter(|_| people.stamp.counters.level >= CHANGES) else { return Ok(false) };
+    let Some(mother) = mother.filter(|_| people.has_current_rules()) else { return Ok(false) };
     let (mother, born) = (people.record(mother)?.unwrap_or_default(), child.birth_date.unwrap_or_default());
     for link in mother.relations.iter().filter(|it| is_link(it) && it.kind() == RelationKind::Child) {
         let other = people.record(link.person_uid)?.unwrap_or_default();

@@ -21,7 +21,7 @@ use dancu_proto::store::PersonRow;
 
 use super::context::WriteContext;
 use super::{Alias, Step, Stop, View, next};
-use crate::level::VERSION_4;
+use crate::level::has_current_rules;
 use crate::{editions, facts, validate};
 
 /// The records that a write examines or changes, by uid.
@@ -324,10 +324,15 @@ impl<'a, V: View> Drafts<'a, V> {
         &self.drafts
     }
 
-    /// Whether to raise a warning of cluster version 4 that depends on these fields, in addition to those that any rejection of the
+    /// False while a log of cluster version 0 or 1 is replayed.
+    pub(super) fn has_current_rules(&self) -> bool {
+        has_current_rules(self.stamp.counters.level)
+    }
+
+    /// Whether to raise a warning of the current rules that depends on these fields, in addition to those that any rejection of the
     /// write depends on. A writer who may not see the warning could not confirm it.
     pub(super) fn may_warn(&self, fields: &[PersonField]) -> bool {
-        self.stamp.counters.level >= VERSION_4
+        self.has_current_rules()
             && self.sees_warnings
             && self.stamp.origin.licence.may_read(fields, "").is_ok()
     }

@@ -26,7 +26,6 @@ use crate::command::Stop;
 use crate::consistency::duplicates::{
     Candidate, are_probable_duplicates, is_comparable, is_same_name, linked_mother,
 };
-use crate::level::{CHANGES, VERSION_4};
 
 /// Births that are at most this many months apart may be the same birth.
 const SAME_BIRTH_MONTHS: u32 = 7;
@@ -46,7 +45,7 @@ pub(super) fn find<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Opt
         let children = parent.relations.iter().filter(|relation| relation.kind() == RelationKind::Child);
         siblings.extend(children.map(|child| child.person_uid).filter(|&uid| uid != 0 && uid != new.uid));
     }
-    let is_current = people.stamp.counters.level >= CHANGES;
+    let is_current = people.has_current_rules();
     let is_one = |other: &Person| {
         is_same_name(&other.full_name(), &new.full_name())
             && (born_together(other, new) || is_current && have_same_mother_and_gender(other, new))
@@ -72,7 +71,7 @@ pub(super) fn find<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Opt
 /// is skipped if the writer may not read the compared fields.
 pub(super) fn find_probable<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Option<u64>> {
     let licence = people.stamp.origin.licence;
-    let applies = people.stamp.counters.level >= VERSION_4 && !people.is_import && is_comparable(new);
+    let applies = people.has_current_rules() && !people.is_import && is_comparable(new);
     if !applies || licence.may_read(&COMPARED, "").is_err() {
         return Ok(None);
     }

@@ -15,7 +15,7 @@ use super::drafts::Drafts;
 use super::marriage::younger;
 use super::{Step, View, checks};
 use crate::credential::{may_be_citizen, verdict, verdict_for};
-use crate::level::VERSION_4;
+use crate::level::has_current_rules;
 
 /// The minimum age for a level 2 account.
 const LEVEL_2_MIN_AGE: u32 = 6;
@@ -92,5 +92,7 @@ fn has_card(person: &Person, on: &PartialDate, rules: u32) -> bool {
     let counts = |verdict| matches!(verdict, CredentialVerdict::InForce | CredentialVerdict::Undetermined);
     let mut held = person.credentials.iter().filter(|credential| cards.contains(&credential.r#type()));
     // Earlier cluster versions accept a card with any number.
-    held.any(|card| counts(if rules < VERSION_4 { verdict(card, on) } else { verdict_for(person, card, on) }))
+    held.any(|card| {
+        counts(if !has_current_rules(rules) { verdict(card, on) } else { verdict_for(person, card, on) })
+    })
 }

@@ -16,14 +16,13 @@ use dancu_proto::store::PersonRow;
 use super::context::Applied;
 use super::drafts::{Draft, Drafts};
 use super::{Effect, Step, View, aliases, checks, doubt, lost_update};
-use crate::level::{CHANGES, FACTS};
 use crate::{facts, validate};
 
 /// Checks the changed drafts and turns them into effects.
 pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
     let drafted: BTreeSet<u64> = people.drafts.keys().copied().collect();
     let kept = people.get(people.first).record_revision;
-    if people.stamp.counters.level >= CHANGES {
+    if people.has_current_rules() {
         people.drafts.values_mut().for_each(|draft| draft.keep_order_of_relations());
     }
     let force_version = &people.force_version;
@@ -58,8 +57,8 @@ pub(super) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
     let others = people.drafts.iter().filter(|(uid, draft)| **uid != people.first && is_near(draft));
     let others = others.map(|(uid, _)| *uid).collect();
     let created = people.drafts.values().any(|draft| draft.row.is_none());
-    let source = (people.stamp.counters.level >= FACTS && people.kind != WriteKind::Create)
-        .then(|| people.fact_source());
+    let source =
+        (people.has_current_rules() && people.kind != WriteKind::Create).then(|| people.fact_source());
     for mut draft in std::mem::take(&mut people.drafts).into_values() {
         let facts = source.as_ref().map(|source| facts_to_store(&mut draft, source)).unwrap_or_default();
         let Draft { row: previous, mut after, .. } = *draft;

@@ -9,7 +9,6 @@ use super::drafts::Drafts;
 use super::{Alias, Step, View};
 use crate::command::Stop;
 use crate::consistency::{Facts, kin};
-use crate::level::CHANGES;
 
 /// The members of a household before the write.
 pub(super) fn members<V: View>(people: &Drafts<'_, V>, file: &str) -> Step<V, Vec<u64>> {
@@ -22,7 +21,7 @@ pub(super) fn members<V: View>(people: &Drafts<'_, V>, file: &str) -> Step<V, Ve
 /// Clears the SPOUSE role of a person who is no longer married to the head but is still in the household. Both people must
 /// already be drafted.
 pub(super) fn part<V: View>(people: &mut Drafts<'_, V>, one: u64, other: u64) {
-    if people.stamp.counters.level < CHANGES {
+    if !people.has_current_rules() {
         return;
     }
     for (uid, head) in [(one, other), (other, one)] {

@@ -19,7 +19,6 @@ use dancu_proto::store::PersonRow;
 use super::drafts::{Draft, Drafts};
 use super::patch::{copy, paths};
 use super::{Step, Stop, View, revision_of};
-use crate::level::CHANGES;
 
 /// Fields that events only append to, and that therefore never conflict.
 const APPEND_ONLY: [&str; 1] = ["provenance"];
@@ -27,7 +26,7 @@ const APPEND_ONLY: [&str; 1] = ["provenance"];
 /// Compares the changed drafts with what the sender saw.
 pub(super) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V> {
     let seen = people.stamp.origin.context.seen_revision;
-    if seen == 0 || people.stamp.counters.level < CHANGES {
+    if seen == 0 || !people.has_current_rules() {
         return Ok(());
     }
     for draft in people.drafts().values() {
@@ -161,7 +160,7 @@ mod tests {
             applied(&run_as(&mut r, seeing(1), Kind::Event(birth)));
         }
         // In earlier cluster versions all nodes must decide identically, and older builds do not know the field.
-        r.counters.level = CHANGES - 1;
+        r.counters.level = 1;
         applied(&run_as(&mut r, seeing(1), renamed("Hoa")));
     }
 

@@ -16,7 +16,7 @@ use super::links::is_link;
 use super::{Step, Stop, View, checks, couple, spouse};
 use crate::date::{self, surely_before};
 use crate::law::{MAN_MARRIES, WOMAN_MARRIES};
-use crate::level::CHANGES;
+use crate::level::has_current_rules;
 use crate::{facts, other_rules};
 
 const ON: &str = "marriage.on";
@@ -264,7 +264,7 @@ pub(super) fn check_marriage_age(
     level: u32,
 ) -> Result<(), Rejection> {
     // Rules may differ between builds only in cluster versions in which the leader alone decides.
-    let later = if level < CHANGES { 0 } else { other_rules::later_marriage() };
+    let later = if !has_current_rules(level) { 0 } else { other_rules::later_marriage() };
     if younger(person, marriage_age(person) + later, on) {
         let detail = api::MARRIAGE_UNDER_AGE;
         return Err(reject(ErrorReason::EventConflict, field, detail));

@@ -19,7 +19,6 @@ use super::event_tests::{event, key, run};
 use super::model::Register;
 use super::tests::{applied, patch, record, refused, update};
 use super::*;
-use crate::level::{CHANGES, VERSION_4};
 
 pub(super) fn marries(one: u64, other: u64, on: &str) -> Kind {
     event(Life::Marriage(Marriage {
@@ -211,7 +210,7 @@ fn refusal_of_a_second_death_says_how_to_correct_the_day() {
     applied(&r.write(patch(Key::PersonUid(1), &["physical_status"], right, 0)));
     assert!(!applied(&run(&mut r, dies(1, "2026-06-04"))).2, "as if it had been recorded so");
     // Earlier cluster versions must keep their original message.
-    r.counters.level = CHANGES - 1;
+    r.counters.level = 1;
     let Some(Outcome::Rejected(why)) = run(&mut r, dies(1, "2026-06-03")).outcome else { panic!("refused") };
     assert_eq!(why.detail, "the record says DECEASED already, since another day");
 }
@@ -226,11 +225,6 @@ fn day_of_a_marriage_stays_when_an_earlier_client_replaces_the_record() {
     sent.phone_numbers = vec!["0901234567".into()];
     applied(&r.write(update(Key::PersonUid(1), sent, 0)));
     assert_eq!(record(&r, 1).relations[0].since, Some(date("1985-06-01")));
-    // The date is not stored while some node may not support it.
-    let mut r = couple();
-    r.counters.level = CHANGES;
-    applied(&run(&mut r, marries(1, 2, "1985-06-01")));
-    assert_eq!(record(&r, 1).relations[0].since, None);
 }
 
 /// A clerk mistyped the date, or a second clerk sends a less precise one.
@@ -303,7 +297,7 @@ fn marriage_of_a_married_person_without_a_named_spouse_is_unusual() {
         assert_eq!(doubts(&mut r, context(), write.clone()), [Doubt::MarriedAlready]);
         assert_eq!(doubts(&mut r.clone(), confirming(&[Doubt::MarriedAlready]), write.clone()), NONE);
         applied(&run(&mut r.clone(), write.clone()));
-        r.counters.level = VERSION_4 - 1;
+        r.counters.level = 1;
         assert_eq!(doubts(&mut r, context(), write), NONE);
     }
     // His record names her, so this is the marriage that her record means.
@@ -324,7 +318,7 @@ fn married_person_without_a_named_spouse_can_divorce() {
     for other in [1, 3] {
         assert_eq!(refused(&run(&mut r, divorces(1, other))), (EventConflict, "divorce.other"));
     }
-    r.counters.level = VERSION_4 - 1;
+    r.counters.level = 1;
     assert_eq!(refused(&run(&mut r, divorces(1, 0))), (EventConflict, "divorce.one"));
 }
 
@@ -341,35 +335,6 @@ fn marriage_dated_inside_an_earlier_one_is_rejected() {
 }
 
 #[test]
-fn marriage_dated_inside_an_earlier_one_is_unusual_without_facts() {
-    let couple = || Register { counters: Counters { level: VERSION_4, ..couple().counters }, ..couple() };
-    let earlier = [Doubt::EarlierMarriage];
-    // The date of a death is stored. Of a divorce, only the day on which it was recorded is.
-    for (end, free) in [(dies(1, "2024-03-01"), "2024-03-01"), (divorces(1, 2), "2026-06-15")] {
-        let mut r = couple();
-        applied(&run(&mut r, marries(1, 2, "2020-12-05")));
-        applied(&run(&mut r, end));
-        for write in [marries(2, 3, "2022-11-02"), marries(3, 2, "2022"), marries(2, 3, "2019")] {
-            assert_eq!(doubts(&mut r, context(), write.clone()), earlier);
-            let mut old = r.clone();
-            old.counters.level = VERSION_4 - 1;
-            assert_eq!(doubts(&mut old, context(), write), NONE);
-        }
-        assert_eq!(doubts(&mut r, context(), marries(2, 3, free)), NONE);
-        let corrected = doubts(&mut r, context(), marries(2, 3, "2022-11-02"));
-        assert_eq!(corrected, [Doubt::EarlierMarriage, Doubt::MarriageRecorded]);
-    }
-    // An annulled marriage does not count, even if a divorce ended it first.
-    let mut r = couple();
-    applied(&run(&mut r, marries(1, 2, "2020-12-05")));
-    applied(&run(&mut r, divorces(1, 2)));
-    assert_eq!(doubts(&mut r, context(), marries_unregistered(2, "Nam", "2026-01-01")), earlier);
-    let grounds = Some(Grounds { reason: "a mistake".into(), legal_basis: "12/2026".into() });
-    applied(&run(&mut r, event(Life::AnnulMarriage(AnnulMarriage { one: key(1), other: key(2), grounds }))));
-    assert_eq!(doubts(&mut r, context(), marries(2, 3, "2022-11-02")), NONE);
-}
-
-#[test]
 fn tomorrow_begins_at_midnight_in_viet_nam() {
     let day = "2026-06-16";
     for write in [dies(1, day), marries(1, 2, day), add(person("Lê Bé", Gender::Male, day))] {
@@ -378,7 +343,7 @@ fn tomorrow_begins_at_midnight_in_viet_nam() {
         r.counters.time_ms += 16 * 3_600_000;
         assert_eq!(refused(&run(&mut r, write.clone())).0, ErrorReason::DateInvalid);
         let mut old = r.clone();
-        old.counters.level = VERSION_4 - 1;
+        old.counters.level = 1;
         applied(&run(&mut old, write.clone()));
         r.counters.time_ms += 3_600_000;
         applied(&run(&mut r, write));

@@ -19,7 +19,6 @@ use super::death::has_activity_after;
 use super::drafts::{Drafts, in_use};
 use super::links::{date_marriage, has_link, is_link, is_single, link, relation, remove, unlink};
 use super::{Step, Stop, View};
-use crate::level::VERSION_4;
 
 /// Merges two records. Repeating a merge changes nothing if the duplicate is named by its uid: its other identifiers
 /// already lead to the survivor.
@@ -34,7 +33,7 @@ pub(super) fn merge<V: View>(people: &mut Drafts<'_, V>, merge: &MergePersons) -
         return Ok(());
     }
     in_use(people.get(duplicate), "duplicate")?;
-    if people.stamp.counters.level >= VERSION_4 {
+    if people.has_current_rules() {
         check_losses(people, survivor, duplicate)?;
     }
     move_links(people, survivor, duplicate)?;
@@ -291,7 +290,7 @@ mod tests {
             assert_eq!(refused(&run(&mut r, merge(1, 2))), (ErrorReason::EventConflict, "duplicate"));
             assert_eq!(doubts(&mut r.clone(), context(), merge(2, 1)), NONE, "the other record is kept");
             let mut earlier = r.clone();
-            earlier.counters.level = VERSION_4 - 1;
+            earlier.counters.level = 1;
             applied(&run(&mut earlier, merge(1, 2)));
             record_death(&mut r, 1, missing);
             assert_eq!(doubts(&mut r, context(), merge(1, 2)), NONE, "both records agree");

@@ -430,6 +430,13 @@ fn try_decide<V: View>(
         // This matches the reply of a build that does not know the operation.
         return Stop::rejected(ErrorReason::FieldInvalid, "op", api::COMMAND_EMPTY);
     };
+    if super::level::is_read_only(counters.level) && !command.writes().is_empty() {
+        return Stop::rejected(
+            ErrorReason::ClusterState,
+            "",
+            api::WriteNeedsClusterVersion { current: counters.level },
+        );
+    }
     let licence = policy::licence(view, counters, context, command.licensed)?;
     trail.under(&licence, counters.time_ms);
     let origin = Origin { context, entropy: &command.entropy, licence: &licence };

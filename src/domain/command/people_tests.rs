@@ -1,7 +1,7 @@
 //! Tests the rules that cluster version 4 added for people: nationalities, dates of moves, what a newborn inherits, and probable
 //! duplicates.
 
-use Doubt::{EventDate, NoNationality, NoResidence, ProbableDuplicate};
+use Doubt::{NoNationality, NoResidence, ProbableDuplicate};
 use ErrorReason::{DateInvalid, FieldInvalid, FieldMaskInvalid, IdentifierTaken, RevisionConflict};
 use Gender::{Female, Male};
 use dancu_proto::registry::claim::Value;
@@ -25,7 +25,7 @@ use super::marriage_tests::marries;
 use super::model::Register;
 use super::tests::{applied, create, import, patch, record, refused, update};
 use super::*;
-use crate::level::VERSION_4;
+use crate::level::HIGHEST;
 use crate::{editions, matching};
 
 fn lan() -> Person {
@@ -44,10 +44,10 @@ fn numbered(serial: u32, person: Person) -> Person {
     Person { personal_id: format!("001190{serial:06}"), ..person }
 }
 
-/// A registry at the last cluster version before 4.
+/// A registry at cluster version 1.
 fn before_upgrade() -> Register {
     let mut r = register([]);
-    r.counters.level = VERSION_4 - 1;
+    r.counters.level = 1;
     r
 }
 
@@ -103,7 +103,7 @@ fn only_a_record_from_before_the_upgrade_is_vietnamese_by_default() {
     assert_eq!(is_vietnamese(&r, 1), Verdict::Match);
     let stateless = || create(numbered(3, national("XXA", lan())));
     assert_eq!(refused(&r.write(stateless())), (FieldInvalid, "person.nationalities[0]"));
-    r.counters.level = VERSION_4;
+    r.counters.level = HIGHEST;
     applied(&r.write(create(numbered(2, lan()))));
     applied(&r.write(stateless()));
     let verdicts = [1, 2, 3].map(|uid| is_vietnamese(&r, uid));
@@ -128,7 +128,7 @@ fn repeated_import_recognizes_its_people_after_the_upgrade() {
     for person in file.clone() {
         applied(&r.write(import(person)));
     }
-    r.counters.level = VERSION_4;
+    r.counters.level = HIGHEST;
     // The next version of a record stores the nationality.
     r.write(patch(Key::PersonUid(1), &["religion"], Person { religion: "01".into(), ..lan() }, 0));
     r.write(patch(Key::PersonUid(1), &["religion"], lan(), 0));
@@ -144,7 +144,7 @@ fn repeated_import_recognizes_its_people_after_the_upgrade() {
 fn meaningless_nationality_is_kept_but_cannot_be_added() {
     let mut r = before_upgrade();
     applied(&r.write(create(numbered(1, national("XX", lan())))));
-    r.counters.level = VERSION_4;
+    r.counters.level = HIGHEST;
     applied(&r.write(update(Key::PersonUid(1), numbered(1, national("XX FR", lan())), 0)));
     for code in ["XX", "ZZ", "QM", "AA"] {
         let outcome = r.write(create(numbered(2, national(code, lan()))));
@@ -177,10 +177,7 @@ fn permanent_move_stores_its_date() {
     assert_eq!(doubts(&mut r, context(), moves_to("Số 1", Some("2026-02-01"))), NONE, "a correction");
     let earlier = || moves_to("Số 2", Some("2026-01-31"));
     assert_eq!(doubts(&mut r, context(), earlier()), [Doubt::EarlierFact]);
-    let mut without_facts = r.clone();
-    without_facts.counters.level = VERSION_4;
-    let outcome = run_as(&mut without_facts, confirming(&[EventDate]), earlier());
-    assert_eq!(refused(&outcome), (ErrorReason::EventConflict, "move.since"));
+
     applied(&run(&mut r, moves_to("Số 1", Some("2026-01-01"))));
     applied(&run(&mut r, earlier()));
     for since in ["2026-07-01", "1990-05-16"] {
@@ -352,7 +349,7 @@ fn newborn_lives_with_its_parents() {
     let adult = birth(person("Lê Văn Lớn", Male, "2008-06-01"), 1, 0);
     assert_eq!(doubts(&mut apart.clone(), context(), adult), [NoResidence]);
     let mut r = apart;
-    r.counters.level = VERSION_4 - 1;
+    r.counters.level = 1;
     assert_eq!(notices(&run(&mut r, birth(baby(), 1, 0))), NONE);
     assert!(record(&r, 3).nationalities.is_empty() && record(&r, 3).permanent_residence.is_none());
 }
@@ -412,7 +409,7 @@ fn second_record_with_its_own_personal_id_is_a_probable_duplicate() {
     assert_eq!(notices(&first.clone().write(create(numbered(2, lan())))), NONE, "a mere namesake");
     assert_eq!(notices(&first.clone().write(import(with_cmnd(2)))), NONE);
     let mut r = first;
-    r.counters.level = VERSION_4 - 1;
+    r.counters.level = 1;
     assert_eq!(notices(&r.write(create(with_cmnd(2)))), NONE);
 }
 

@@ -12,7 +12,6 @@ use super::{Step, Stop, View, aliases, couple, patch, protected_fields};
 use crate::consistency::is_same_home;
 use crate::facts;
 use crate::fields::RESIDENCE_SINCE;
-use crate::level::FACTS;
 
 /// Replaces a whole record.
 pub(super) fn update<V: View>(people: &mut Drafts<'_, V>, update: &UpdatePerson) -> Step<V> {
@@ -44,7 +43,7 @@ pub(super) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
 /// Applies the consequences of a replaced value: a person whose permanent residence is removed leaves the household, and a corrected
 /// date of death also dates the end of the spouse's marriage. Rejects a value that denies a recorded event.
 fn follow_up<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V> {
-    let Some(row) = people.row(uid).filter(|_| people.stamp.counters.level >= FACTS) else { return Ok(()) };
+    let Some(row) = people.row(uid).filter(|_| people.has_current_rules()) else { return Ok(()) };
     let (Some(before), after) = (&row.person, people.edit(uid)) else { return Ok(()) };
     let is_by = |it: &Fact, write| it.recorded.as_ref().is_some_and(|by| by.write() == write);
     let has_married =

@@ -34,7 +34,7 @@ use super::{Step, Stop, View, checks, legacy, stay};
 use crate::consistency::{exists_today, is_one_home, is_same_home};
 use crate::date::{day_in_viet_nam, day_of, surely_before};
 use crate::facts;
-use crate::level::{CHANGES, FACTS, VERSION_4};
+use crate::level::has_current_rules;
 
 const FILE: &str = "move.residence_file_no";
 const SINCE: &str = "move.since";
@@ -48,7 +48,7 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         if movers.iter().any(|(other, _)| *other == uid) {
             return Stop::rejected(ErrorReason::FieldInvalid, &field, api::MOVE_PERSON_REPEATED);
         }
-        let may_be_late = people.stamp.counters.level >= FACTS && change.kind() != ResidenceKind::Current;
+        let may_be_late = people.has_current_rules() && change.kind() != ResidenceKind::Current;
         let is_late =
             may_be_late && change.since.is_some_and(|since| precedes_death(people.get(uid), &since));
         if people.get(uid).is_dead() && !is_late {
@@ -57,7 +57,7 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         movers.push((uid, mover.household_role));
     }
     let counters = people.stamp.counters;
-    if counters.level < CHANGES {
+    if !has_current_rules(counters.level) {
         movers.iter().for_each(|(uid, role)| legacy::move_person(people.edit(*uid), change, *role));
         return Ok(());
     }
@@ -65,8 +65,7 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
     if change.to.as_ref().is_some_and(|to| !exists_today(to, &today)) {
         people.doubts.push((Doubt::FormerUnit, "move.to"));
     }
-    if counters.level >= VERSION_4
-        && change.kind() != ResidenceKind::Permanent
+    if change.kind() != ResidenceKind::Permanent
         && let Some(to) = &change.to
     {
         let licence = people.stamp.origin.licence;
@@ -78,7 +77,7 @@ pub(super) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         ResidenceKind::Permanent => {
             let mut present = Vec::new();
             for mover in movers {
-                if counters.level < FACTS || !record_late_move(people, change, mover)? {
+                if !record_late_move(people, change, mover)? {
                     present.push(mover);
                 }
             }
@@ -256,9 +255,7 @@ fn effective_date<V: View>(
     to: &Address,
 ) -> Result<Option<PartialDate>, Rejection> {
     let (counters, held) = (people.stamp.counters, before.permanent_residence_since);
-    if counters.level < VERSION_4 {
-        return Ok(None);
-    }
+
     let stays = before.permanent_residence.as_ref().is_some_and(|home| is_same_home(home, to));
     let Some(since) = change.since else {
         // A birth date may be a day ahead of the clock, because of time zones.

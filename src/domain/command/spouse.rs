@@ -14,13 +14,12 @@ use super::drafts::Drafts;
 use super::links::{is_link, relation};
 use super::{Alias, Step, View};
 use crate::command::Stop;
-use crate::level::CHANGES;
 use crate::matching;
 
 /// The maximum number of holders of a CMND number to compare.
 const HOLDERS: usize = 10;
 
-/// The uid of the registered spouse. In cluster versions before [`CHANGES`], only a link counts.
+/// The uid of the registered spouse. In old logs, only a link counts.
 pub(super) fn registered<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<u64>> {
     registered_in(people, person, |uid| people.record(uid))
 }
@@ -35,7 +34,7 @@ pub(super) fn registered_in<V: View>(
     if let Some(link) = spouse.filter(|spouse| is_link(spouse)) {
         return Ok(Some(link.person_uid));
     }
-    if people.stamp.counters.level < CHANGES || person.marital_status() != MaritalStatus::Married {
+    if !people.has_current_rules() || person.marital_status() != MaritalStatus::Married {
         return Ok(None);
     }
     for uid in candidates(people, person, spouse)? {
@@ -60,11 +59,6 @@ pub(super) fn names(stated: &RelatedPerson, person: &Person) -> bool {
         return person.old_id_numbers.contains(&stated.old_id_number);
     }
     matches!(matching::strength(&stated.name, &person.full_name()), Exact | Canonical | Variant)
-}
-
-/// Whether a spouse stated by a document is registered as dead, which means that the marriage has ended.
-pub(super) fn is_deceased<V: View>(people: &Drafts<'_, V>, stated: &RelatedPerson) -> Step<V, bool> {
-    Ok(!is_link(stated) && record_of(people, stated)?.is_some_and(|spouse| spouse.is_dead()))
 }
 
 /// The record that a link or a stated personal id leads to, after any merges.

@@ -7,14 +7,10 @@ use super::drafts::Drafts;
 use crate::consistency::{is_one_home, is_within_term, overlap};
 use crate::date::{day_of, surely_before};
 use crate::facts;
-use crate::level::{FACTS, VERSION_4};
 
 /// Records a stay of a drafted person. Returns false if it has no end date or exceeds the legal maximum.
 pub(super) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Move) -> bool {
-    let (today, level) = (day_of(people.stamp.counters.time_ms), people.stamp.counters.level);
-    if level < FACTS {
-        return add_to(&mut people.edit(uid).temporary_residences, change, today, level);
-    }
+    let today = day_of(people.stamp.counters.time_ms);
     people.change_facts(uid, |all, source| {
         let new = TemporaryResidence { address: change.to.clone(), since: change.since, until: change.until };
         let is_same = |(_, held): &(usize, &Fact)| {
@@ -32,7 +28,7 @@ pub(super) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Mov
             until: facts::term(it),
         };
         let mut stays = Vec::from_iter(held.map(|held| registered(&all[held])));
-        let is_within_term = add_to(&mut stays, change, today, level);
+        let is_within_term = add_to(&mut stays, change, today);
         let TemporaryResidence { address, since, until } = stays.pop().unwrap_or_default();
         let position = held.unwrap_or_else(|| {
             let undo = Some(FactUndo { exclusive: true, ..FactUndo::default() });
@@ -55,7 +51,7 @@ fn is_same_stay(held: &TemporaryResidence, new: &TemporaryResidence) -> bool {
 
 /// Adds a temporary residence, or replaces the one at the same address that it extends or corrects. Returns false if it has no
 /// end date or exceeds the legal maximum.
-fn add_to(stays: &mut Vec<TemporaryResidence>, change: &Move, today: PartialDate, level: u32) -> bool {
+fn add_to(stays: &mut Vec<TemporaryResidence>, change: &Move, today: PartialDate) -> bool {
     let Move { to: address, since, until, .. } = change.clone();
     let new = TemporaryResidence { address, since, until };
     let held = stays.iter_mut().find(|held| is_same_stay(held, &new));
@@ -64,7 +60,7 @@ fn add_to(stays: &mut Vec<TemporaryResidence>, change: &Move, today: PartialDate
     let begins = since.into_iter().chain(ends).fold(today, later);
     let is_within = is_within_term(&begins, until.as_ref());
     match held {
-        Some(held) if level >= VERSION_4 && is_another_period(held, &new) => {
+        Some(held) if is_another_period(held, &new) => {
             *held = joined(held, new, &today);
         }
         Some(held) => *held = TemporaryResidence { since: new.since.or(held.since), ..new },

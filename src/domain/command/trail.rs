@@ -29,7 +29,7 @@ use dancu_proto::store::{Command, PersonRow, Reply, Sender};
 use super::context::Applied;
 use super::{Counters, Effect, accepted_change, requested_change, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
-use crate::level::{FACTS, VERSION_4, VERSION_6};
+use crate::level::{VERSION_6, has_current_rules};
 use crate::policy::Licence;
 use crate::protection::{Veil, ordered};
 use crate::{access, facts};
@@ -43,8 +43,7 @@ const MAX_CHANGE_BYTES: usize = 15 << 20;
 pub(super) struct Trail {
     /// False if the caller wants no record, or the cluster version has none.
     is_kept: bool,
-    /// Whether the cluster version records the direction of a write.
-    has_actions: bool,
+
     /// Whether the cluster version records the receiving node, and administrative changes.
     has_origins: bool,
     /// The description of an administrative change.
@@ -62,12 +61,7 @@ pub(super) struct Trail {
 impl Trail {
     /// Starts a record, if this cluster version records writes.
     pub(super) fn at(level: u32) -> Self {
-        Self {
-            is_kept: level >= VERSION_4,
-            has_actions: level >= FACTS,
-            has_origins: level >= VERSION_6,
-            ..Self::default()
-        }
+        Self { is_kept: has_current_rules(level), has_origins: level >= VERSION_6, ..Self::default() }
     }
 
     /// Notes the permissions under which the writes are made.
@@ -83,7 +77,7 @@ impl Trail {
         }
         let (kind, subject) = (kind_of(write, applied), applied.written.person_uid);
         let protection = if let Some(Kind::SetProtection(set)) = &write.write { set.kind } else { 0 };
-        let action = if self.has_actions { action_of(write).into() } else { 0 };
+        let action = action_of(write).into();
         let unchanged = AppliedWrite { kind: kind.into(), protection, action, ..AppliedWrite::default() };
         let first = self.persons.len();
         self.persons.push(person(subject, unchanged));

@@ -18,7 +18,7 @@ use super::model::Register;
 use super::random_events::NOW_MS;
 use super::tests::{create, import, patch};
 use super::*;
-use crate::level::{HIGHEST, VERSION_4};
+use crate::level::HIGHEST;
 
 const A: &str = "001090000001";
 const B: &str = "001090000002";
@@ -58,10 +58,10 @@ fn new_phone(uid: u64) -> Write {
 #[test]
 fn record_names_the_sender_and_the_fields_but_no_value() {
     let mut register = register();
-    register.counters.level = VERSION_4 - 1;
+    register.counters.level = 1;
     let person = full_person();
     assert_eq!(recorded(&mut register, &command(Op::Write(create(person.clone())))), None);
-    register.counters.level = VERSION_4;
+    register.counters.level = HIGHEST;
     let sender = Sender {
         method: "m".into(),
         caller: "agency G01".into(),

@@ -19,7 +19,7 @@ use super::event_tests::{event, key, run_as};
 use super::household_tests::{at, moves};
 use super::model::Register;
 use super::tests::applied;
-use crate::level::{HIGHEST, MARRIAGE_DAYS};
+use crate::level::HIGHEST;
 
 /// A wife (1) and her husband (2) in HK1 at Số 9, a neighbor (3), and a girl of 17 (4).
 fn village(level: u32) -> Register {
@@ -68,7 +68,7 @@ fn non_interactive_unusual_event_is_written_and_reported() {
         let mut r = village(HIGHEST);
         assert_eq!(doubts(&mut r, context(), write.clone()), [doubt], "an officer is asked");
         // Older builds do not know this field of the reply.
-        assert_eq!(named(&mut village(MARRIAGE_DAYS - 1), write.clone()), NONE);
+        assert_eq!(named(&mut village(1), write.clone()), NONE);
         assert_eq!(named(&mut r, write), [doubt]);
         assert!(r.persons.values().all(|row| row.written_by == Some(context())));
     }

@@ -34,7 +34,7 @@ use super::links::linked;
 use super::{Alias, Counters, Effect, View, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
 use crate::facts::{self, Visible};
-use crate::level::FACTS;
+use crate::level::has_current_rules;
 use crate::policy::{Licence, Policies, PolicyKey};
 use crate::protection::{Veil, inherit, ordered};
 use crate::validate::{CONTACTS, LIST_ITEMS, PROVENANCES};
@@ -56,7 +56,7 @@ impl<'a, V: View> Veiled<'a, V> {
     pub(super) fn new(stored: &'a V, licence: &Licence, counters: Counters) -> Self {
         let (sees_through, time_ms) = (licence.sees_protected(), counters.time_ms);
         let is_provincial = licence.is_of_provinces();
-        let has_facts = counters.level >= FACTS;
+        let has_facts = has_current_rules(counters.level);
         Self { stored, sees_through, is_provincial, time_ms, has_facts, has_met_protection: Cell::new(false) }
     }
 

@@ -13,7 +13,6 @@ use super::{
     Step, Stop, View, adoption, annul, birth, correction, create, credential, death, divorce, eid, finish,
     legacy, marriage, merge, nationality, numbers, protection, replace, requests, residence, status, trail,
 };
-use crate::level::FACTS;
 use crate::validate;
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
@@ -55,7 +54,7 @@ pub(super) fn add<V: View>(view: &V, stamp: &WriteContext<'_>, person: Person) -
 
 fn event<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Event) -> Step<V> {
     people.source = event.source.as_ref();
-    let is_legacy = people.stamp.counters.level < FACTS;
+    let is_legacy = !people.has_current_rules();
     match &event.event {
         Some(Life::Death(d)) if is_legacy => legacy::death(people, d),
         Some(Life::Marriage(m)) if is_legacy => legacy::marriage(people, m),

@@ -14,7 +14,7 @@ use super::person::{nationalities, related_person_in};
 use super::request::key_in;
 use super::{Checked, NATIONALITIES, address, annulment, as_reason, one_to, period, provenance, refuse};
 use crate::date;
-use crate::level::{FACTS, VERSION_4, needs_facts};
+use crate::level::{has_current_rules, needs_facts};
 
 /// The maximum number of people in one move.
 pub const MOVERS: usize = 32;
@@ -22,7 +22,7 @@ pub const MOVERS: usize = 32;
 /// Checks an event, except for the record of a child in it. `level` is the cluster version.
 pub(super) fn event(event: &Event, level: u32) -> Checked {
     match &event.event {
-        _ if level < FACTS && needs_facts(event) => {
+        _ if !has_current_rules(level) && needs_facts(event) => {
             refuse(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED)
         }
         None => refuse(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED),
@@ -118,7 +118,7 @@ fn moves(change: &Move, level: u32) -> Checked {
     if change.kind() != ResidenceKind::Permanent && !change.residence_file_no.is_empty() {
         return invalid("move.residence_file_no", api::MOVE_FILE_ONLY_PERMANENT);
     }
-    let is_dated = change.kind() == ResidenceKind::Permanent && level >= VERSION_4;
+    let is_dated = change.kind() == ResidenceKind::Permanent && has_current_rules(level);
     if is_dated && change.until.is_some() {
         return invalid("move.until", api::MOVE_UNTIL_ONLY_TEMPORARY);
     }

@@ -5,12 +5,12 @@ use dancu_proto::registry::{ErrorReason, PartialDate, Protection, ProtectionKind
 
 use super::request::key_in;
 use super::{Checked, PLACE_CHARS, as_reason, at_most_chars, refuse, within};
-use crate::level::VERSION_4;
+use crate::level::has_current_rules;
 use crate::{date, text};
 
 /// The write, under the rules of cluster version `level`.
 pub(super) fn set(set: &SetProtection, level: u32) -> Checked {
-    if level < VERSION_4 {
+    if !has_current_rules(level) {
         // This matches the reply of a build that does not know the write.
         return refuse(ErrorReason::FieldInvalid, "write", api::WRITE_REQUIRED);
     }

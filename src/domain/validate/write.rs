@@ -24,7 +24,7 @@ use super::{
 };
 use crate::command::patch::is_path;
 use crate::fields::RESIDENCE_SINCE;
-use crate::level::{FACTS, HIGHEST, VERSION_4};
+use crate::level::{HIGHEST, has_current_rules};
 use crate::text;
 
 /// A complete write of any kind.
@@ -98,7 +98,7 @@ fn assign(assign: &AssignPersonalId, level: u32) -> Checked {
 }
 
 fn change_credential(change: &ChangeCredential, level: u32) -> Checked {
-    if level >= FACTS {
+    if has_current_rules(level) {
         optional_key(change.key.as_ref(), "key", level)?;
     }
     match &change.change {
@@ -162,7 +162,7 @@ fn mask_in(paths: &[String], level: u32) -> Checked {
         return refuse(api::MASK_EMPTY.into());
     }
     for (i, path) in paths.iter().enumerate() {
-        if !is_path(path) || (path == RESIDENCE_SINCE && level < VERSION_4) {
+        if !is_path(path) || (path == RESIDENCE_SINCE && !has_current_rules(level)) {
             return refuse(api::MaskUnknownPath { index: i }.into());
         }
         if paths[..i].contains(path) {

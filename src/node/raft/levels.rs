@@ -15,10 +15,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use dancu_domain::level::{self, CHANGES, HIGHEST, LOWEST};
+use dancu_messages::api;
 use dancu_proto::cluster::{HoldLevelResponse, LevelStatus, Member};
+use dancu_proto::error::reject;
 use dancu_proto::peer::AdoptResponse;
-use dancu_proto::store::Command;
+use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::command::Op;
+use dancu_proto::store::{Command, Reply, reply};
 use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine::{self, Moment, now_ms};
 use futures::future::join_all;
@@ -163,6 +166,35 @@ impl Replica {
         common.filter(|(level, _)| *level > self.state.level())
     }
 
+    /// The names of the members that do not offer a version.
+    fn members_below(&self, level: u32) -> String {
+        let members = leader::members(&self.raft).into_iter().map(|(member, _)| member);
+        let below = members.filter(|member| !self.calls.offers.has(member.node_id, level));
+        below.map(|member| member.name).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Raises a cluster that [cannot be written to](level::is_read_only). Returns the reply to the write if a member blocks that.
+    pub(super) async fn raise_for_write(
+        &self,
+        deadline: tokio::time::Instant,
+    ) -> Result<Option<Reply>, ProposeError> {
+        if !self.leads() {
+            return Err(ProposeError::NotLeader(None));
+        }
+        if let Some((next, _)) = self.next_level().filter(|(next, _)| !level::is_read_only(*next)) {
+            // The write itself has not been proposed, so it can be retried.
+            let raised = tokio::time::timeout_at(deadline, self.propose_level(next)).await;
+            return if matches!(raised, Ok(Ok(()))) { Ok(None) } else { Err(ProposeError::NotLeader(None)) };
+        }
+        let why = reject(
+            ErrorReason::ClusterState,
+            "",
+            api::WriteUpgradeBlocked { nodes: self.members_below(level::FACTS) },
+        );
+        let blocked = Reply { reply: Some(reply::Reply::Rejected(why)), revision: 0 };
+        Ok(level::is_read_only(self.state.level()).then_some(blocked))
+    }
+
     pub(super) async fn propose_level(&self, level: u32) -> Result<(), ProposeError> {
         self.calls.offers.raises_to.store(level, Ordering::Relaxed);
         // An empty command, which has no effect because all releases reject it in the same way.
@@ -197,12 +229,9 @@ impl Replica {
             return Ok(level);
         }
         let Some((next, _)) = self.next_level() else {
-            let keeps = |(member, _): &(Member, bool)| !self.calls.offers.has(member.node_id, level + 1);
-            let keeping = leader::members(&self.raft).into_iter().filter(keeps);
-            let names: Vec<String> = keeping.map(|(member, _)| member.name).collect();
             return Err(Error::ClusterState(format!(
                 "the cluster version stays {level}: {} must run this release and respond; `dancu cluster upgrade` says more",
-                names.join(", ")
+                self.members_below(level + 1)
             )));
         };
         match self.propose_level(next).await {
@@ -268,7 +297,10 @@ impl Replica {
             // This node may lag behind.
             self.pass(deadline).await?;
         }
-        if needed <= self.state.level() {
+        // A leader of this release raises the version for such a write.
+        let raises =
+            level::is_read_only(self.state.level()) && needed <= level::FACTS && !command.writes().is_empty();
+        if needed <= self.state.level() || (raises && self.leads()) {
             return Ok(());
         }
         Err(Error::ClusterState(format!(

@@ -279,7 +279,7 @@ impl Replica {
     /// Like [`Replica::propose`], for a command that is already encoded.
     pub(super) async fn propose_encoded(
         &self,
-        command: Submission,
+        mut command: Submission,
         deadline: Instant,
     ) -> Result<Reply, ProposeError> {
         if let Some(what) = self.fault.what() {
@@ -287,6 +287,12 @@ impl Replica {
         }
         if let Some(why) = self.agreement.unresolved_divergence(&self.raft) {
             return Err(ProposeError::InDoubt(why));
+        }
+        if dancu_domain::level::is_read_only(self.state.level())
+            && !command.command().writes().is_empty()
+            && let Some(blocked) = Box::pin(self.raise_for_write(deadline)).await?
+        {
+            return Ok(blocked);
         }
         self.proposer.submit_encoded(command, deadline).await
     }

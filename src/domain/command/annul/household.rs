@@ -11,7 +11,6 @@ use super::super::{Step, Stop, View};
 use super::history;
 use crate::consistency::{self, Facts};
 use crate::facts;
-use crate::level::{CHANGES, FACTS};
 
 /// Returns a drafted person to the household from which the mistaken event at `revision` removed them. `before` is the record
 /// just before that revision, and `event` is the annulment's field name in the request.
@@ -60,7 +59,7 @@ pub(in crate::command) fn rejoin<V: View>(
     let person = people.edit(uid);
     person.residence_file_no.clone_from(file);
     person.set_household_role(role);
-    if role == HouseholdRole::Head && people.stamp.counters.level >= CHANGES {
+    if role == HouseholdRole::Head && people.has_current_rules() {
         update_roles(people, uid, PreviousHead::Same(revision), &BTreeSet::new(), event)?;
     }
     Ok(())
@@ -76,7 +75,7 @@ fn role_before<V: View>(
     if let Some(then) = history::before(people.view, uid, revision)? {
         return Ok((then.residence_file_no == file).then(|| then.household_role()));
     }
-    if people.stamp.counters.level < FACTS {
+    if !people.has_current_rules() {
         return Ok(None);
     }
     // The version has been compacted, or the person was added later.
@@ -121,14 +120,13 @@ fn role_changed_at(all: &[Fact], revision: u64) -> Option<(usize, i32)> {
     Some((home, all[home].undo.as_ref()?.former_role))
 }
 
-/// The person's role relative to the head, if links determine it. Cluster versions before [`CHANGES`] recognize only a spouse, a
+/// The person's role relative to the head, if links determine it. Old logs recognize only a spouse, a
 /// child or a parent.
 fn kin<V: View>(people: &Drafts<'_, V>, uid: u64, head: u64) -> Step<V, Option<HouseholdRole>> {
     use HouseholdRole::{Child, Parent, Spouse};
     let head = people.record(head)?.unwrap_or_default();
     let role = consistency::kin(&Facts::of(people.get(uid)), &Facts::of(&head));
-    let is_known = |role: &HouseholdRole| {
-        people.stamp.counters.level >= CHANGES || matches!(role, Spouse | Child | Parent)
-    };
+    let is_known =
+        |role: &HouseholdRole| people.has_current_rules() || matches!(role, Spouse | Child | Parent);
     Ok(role.filter(is_known))
 }

@@ -21,7 +21,6 @@ use super::super::{Alias, Step, Stop, View, uid_of};
 use super::{annulment, history, household};
 use crate::command::legacy;
 use crate::facts;
-use crate::level::FACTS;
 
 const DUPLICATE: &str = "annul_merge.duplicate";
 
@@ -79,7 +78,7 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
     numbers(people, &two)?;
     links(people, &two)?;
     marital_status(people, &two)?;
-    if people.stamp.counters.level >= FACTS {
+    if people.has_current_rules() {
         // The record no longer shows a marriage that came with the duplicate and has ended since.
         people.change_facts(survivor, |all, source| {
             let is_theirs = |it: &&mut Fact| {

@@ -24,7 +24,7 @@ use super::super::model::Register;
 use super::super::tests::{applied, patch, record, refused};
 use super::super::{decide, reply};
 use crate::date::tests::date;
-use crate::level::{HIGHEST, VERSION_4};
+use crate::level::HIGHEST;
 
 pub(in crate::command) fn grounds() -> Option<Grounds> {
     Some(Grounds { reason: "another person".into(), legal_basis: "12/2026".into() })
@@ -290,7 +290,7 @@ fn death_without_history_can_be_annulled_only_as_a_fact() {
         r.history.clear();
         does(&mut r, Life::AnnulDeath(lives(1)))
     };
-    assert_eq!(refused(&annulled(VERSION_4)), (EventConflict, "annul_death.person"));
+    assert_eq!(refused(&annulled(1)), (EventConflict, "annul_death.person"));
     applied(&annulled(HIGHEST));
 }
 

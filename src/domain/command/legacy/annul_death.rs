@@ -13,7 +13,6 @@ use crate::command::death::LOCKED_BECAUSE;
 use crate::command::drafts::Drafts;
 use crate::command::links::{date_marriage, is_link, link, relation};
 use crate::command::{Step, Stop, View, spouse};
-use crate::level::VERSION_4;
 
 const PERSON: &str = "annul_death.person";
 
@@ -27,7 +26,7 @@ pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Annul
         if now != PhysicalStatusKind::Deceased
             && let Some(change) = history::change(people.view, uid, came_back)?
         {
-            if people.stamp.counters.level >= VERSION_4 && !annul.missing && change.annuls.is_none() {
+            if people.has_current_rules() && !annul.missing && change.annuls.is_none() {
                 return Stop::rejected(
                     ErrorReason::EventConflict,
                     PERSON,

@@ -8,7 +8,6 @@ use crate::command::annul::annulment;
 use crate::command::drafts::Drafts;
 use crate::command::links::{is_link, linked, relation, remove};
 use crate::command::{Step, Stop, View, household, is_stated_spouse};
-use crate::level::VERSION_4;
 
 const ONE: &str = "annul_marriage.one";
 const OTHER: &str = "annul_marriage.other";
@@ -35,7 +34,7 @@ pub(in crate::command) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Ann
     // Without the wedding in the spouse's history, the annulment would change only one of the two records.
     if theirs.is_none()
         && other != 0
-        && people.stamp.counters.level >= VERSION_4
+        && people.has_current_rules()
         && begins_married(people.view, other, one)?
     {
         return Stop::rejected(ErrorReason::EventConflict, OTHER, api::ANNUL_MARRIAGE_NOT_RECORDED);
@@ -57,11 +56,11 @@ pub(in crate::command) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &Ann
     Ok(())
 }
 
-/// The last marriage of a drafted person with a spouse. From [`VERSION_4`] on, this includes a marriage event that replaced the
+/// The last marriage of a drafted person with a spouse. Under the current rules, this includes a marriage event that replaced the
 /// spouse stated in an imported record, unless that marriage has ended: its annulment would revive the imported one.
 fn recorded<V: View>(people: &Drafts<'_, V>, uid: u64, spouse: u64) -> Step<V, Option<Wedding>> {
     let found = wedding(people.view, uid, spouse)?;
-    if found.is_some() || people.stamp.counters.level < VERSION_4 {
+    if found.is_some() || !people.has_current_rules() {
         return Ok(found);
     }
     let is_linked = |person: &Person| linked(person, RelationKind::Spouse) == Some(spouse);
@@ -76,7 +75,7 @@ fn recorded<V: View>(people: &Drafts<'_, V>, uid: u64, spouse: u64) -> Step<V, O
         }
     }
     let (stated, before) = (stated(&before), before.marital_status());
-    Ok(Some(Wedding { before, stated, revision, followed: false, annulled, ended_ms: 0 }))
+    Ok(Some(Wedding { before, stated, revision, followed: false, annulled }))
 }
 
 /// Restores the marital status and the stated spouse from before the marriage, unless the person married again.

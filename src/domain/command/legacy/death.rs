@@ -2,15 +2,14 @@
 
 use dancu_messages::api;
 use dancu_proto::registry::{
-    Death, Doubt, EidState, ErrorReason, HouseholdRole, PhysicalStatus, PhysicalStatusKind,
+    Death, EidState, ErrorReason, HouseholdRole, PhysicalStatus, PhysicalStatusKind,
 };
 
 use super::marriage;
-use crate::command::death::{LOCKED_BECAUSE, has_activity_after, warn_if_head_leaves};
+use crate::command::death::LOCKED_BECAUSE;
 use crate::command::drafts::Drafts;
 use crate::command::{Step, Stop, View};
 use crate::date::surely_before;
-use crate::level::CHANGES;
 
 /// Records the event. A death ends the person's marriage and household membership, and locks the account.
 pub(in crate::command) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<V> {
@@ -18,16 +17,13 @@ pub(in crate::command) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Dea
     people.not_in_future(death.on.as_ref(), "death.on")?;
     let kind = if death.missing { PhysicalStatusKind::Missing } else { PhysicalStatusKind::Deceased };
     let status = PhysicalStatus { kind: kind.into(), since: death.on };
-    let level = people.stamp.counters.level;
+
     let person = people.edit(uid);
     if person.physical_status == Some(status) {
         return Ok(());
     }
     if person.is_dead() {
-        let detail = match level {
-            0..CHANGES => api::DEATH_ALREADY_RECORDED_V0,
-            _ => api::DEATH_ALREADY_RECORDED,
-        };
+        let detail = api::DEATH_ALREADY_RECORDED_V0;
         return Stop::rejected(ErrorReason::EventConflict, "death.person", detail);
     }
     if let (Some(on), Some(born)) = (&death.on, &person.birth_date)
@@ -39,11 +35,7 @@ pub(in crate::command) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Dea
     if death.missing {
         return Ok(());
     }
-    if level >= CHANGES && has_activity_after(people, uid, &death.on.unwrap_or_default())? {
-        people.doubts.push((Doubt::EventDate, "death.on"));
-    }
-    warn_if_head_leaves(people, uid, "death.person")?;
-    // End the marriage before leaving the household, which may be needed to find the spouse.
+
     marriage::end(people, uid, "death.person")?;
     let person = people.edit(uid);
     person.residence_file_no.clear();

@@ -71,15 +71,6 @@ pub(in crate::command) fn change<V: View>(
     Ok(None)
 }
 
-/// The newest version of a record for which the predicate holds, not counting the current one.
-pub(in crate::command) fn latest_version<V: View>(
-    view: &V,
-    uid: u64,
-    fits: impl Fn(&Person) -> bool,
-) -> Step<V, Option<Person>> {
-    Ok(change(view, uid, |before, _| fits(before))?.map(|change| change.before))
-}
-
 /// Whether the oldest version that the writer may see already has a link to this spouse, as after a seal during the marriage.
 pub(in crate::command) fn begins_married<V: View>(view: &V, uid: u64, spouse: u64) -> Step<V, bool> {
     let (mut cursor, mut first) = (VersionCursor::of(view, uid), None);
@@ -88,33 +79,6 @@ pub(in crate::command) fn begins_married<V: View>(view: &V, uid: u64, spouse: u6
     }
     let Some(first) = first else { return Ok(false) };
     Ok(resolve_merges(view, first)? == spouse)
-}
-
-/// The marriages of a person that ended and were not annulled: the spouse, if the record named one, and the time at which the end
-/// was recorded.
-pub(in crate::command) fn ended_marriages<V: View>(
-    view: &V,
-    uid: u64,
-) -> Step<V, Vec<(Option<RelatedPerson>, u64)>> {
-    let (mut cursor, mut ended) = (VersionCursor::of(view, uid), Vec::new());
-    let mut parted_ms = None;
-    while let Some(row) = cursor.older()? {
-        let Some(person) = &row.person else { break };
-        let spouse = relation(person, RelationKind::Spouse);
-        let is_married = spouse.is_some() || person.marital_status() == MaritalStatus::Married;
-        if let Some(ended_ms) = parted_ms.filter(|_| is_married) {
-            let recorded = match spouse {
-                Some(spouse) => wedding(view, uid, resolve_merges(view, spouse.person_uid)?)?,
-                None => None,
-            };
-            if recorded.is_none_or(|wedding| !wedding.annulled) {
-                ended.push((spouse.cloned(), ended_ms));
-            }
-        }
-        let is_parted = person.marital_status() == MaritalStatus::DivorcedOrWidowed && row.annuls.is_none();
-        parted_ms = is_parted.then_some(row.written_at_ms);
-    }
-    Ok(ended)
 }
 
 /// A marriage in the history of one spouse.
@@ -129,8 +93,6 @@ pub(in crate::command) struct Wedding {
     pub(in crate::command) followed: bool,
     /// Whether the marriage was annulled.
     pub(in crate::command) annulled: bool,
-    /// The time at which the end of the marriage was recorded, or 0 if it has not ended.
-    pub(in crate::command) ended_ms: u64,
 }
 
 /// Consecutive versions that name the same spouse.
@@ -139,8 +101,7 @@ struct Run {
     spouse: u64,
     /// Newest first.
     revisions: Vec<u64>,
-    /// When the next version was written; 0 if there is none.
-    ended_ms: u64,
+
     /// Whether the oldest of these versions is an annulment that restored the marriage. If so, the marriage began earlier.
     resumed: bool,
 }
@@ -151,9 +112,8 @@ pub(in crate::command) fn wedding<V: View>(view: &V, uid: u64, spouse: u64) -> S
     let (mut annulled, mut followed) = (Vec::new(), false);
     let (mut run, mut interrupted): (Option<Run>, Option<Run>) = (None, None);
     let mut found: Option<Wedding> = None;
-    let mut written_ms = 0;
+
     while let Some(row) = cursor.older()? {
-        let ended_ms = std::mem::replace(&mut written_ms, row.written_at_ms);
         let Some(person) = &row.person else { break };
         let married = relation(person, RelationKind::Spouse).map(|spouse| spouse.person_uid);
         let taken_back = row.annuls.as_ref().map(|annuls| (annuls.kind(), annuls.revision));
@@ -169,7 +129,7 @@ pub(in crate::command) fn wedding<V: View>(view: &V, uid: u64, spouse: u64) -> S
                 None => {
                     let spouse = resolve_merges(view, other)?;
                     let resumed = interrupted.take_if(|run| run.spouse == spouse);
-                    resumed.unwrap_or_else(|| Run { spouse, ended_ms, ..Run::default() })
+                    resumed.unwrap_or_else(|| Run { spouse, ..Run::default() })
                 }
             };
             there.revisions.push(person.record_revision);
@@ -190,15 +150,8 @@ pub(in crate::command) fn wedding<V: View>(view: &V, uid: u64, spouse: u64) -> S
             None if ended.spouse == spouse => {
                 let revision = ended.revisions.last().copied().unwrap_or_default();
                 let before = person.marital_status();
-                let ended_ms = ended.ended_ms;
-                found = Some(Wedding {
-                    before,
-                    stated: None,
-                    revision,
-                    followed,
-                    annulled: is_annulled,
-                    ended_ms,
-                });
+
+                found = Some(Wedding { before, stated: None, revision, followed, annulled: is_annulled });
             }
             None => followed |= !is_annulled,
         }

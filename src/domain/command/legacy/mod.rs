@@ -6,7 +6,7 @@
 
 pub(super) mod annul_death;
 pub(super) mod annul_marriage;
-pub(super) mod chronology;
+
 mod death;
 pub(super) mod history;
 mod marriage;

@@ -14,7 +14,7 @@ use super::{Actor, people_of};
 use crate::command::context::{Applied, WriteContext};
 use crate::command::{Effect, Step, View};
 use crate::date::day_in_viet_nam;
-use crate::level::FACTS;
+use crate::level::has_current_rules;
 use crate::protection::Veil;
 use crate::units;
 
@@ -26,7 +26,9 @@ pub(in crate::command) fn follow<V: View>(
     applied: &mut Applied,
 ) -> Step<V> {
     let change = move_of(write).filter(|_| stamp.origin.licence.is_of_provinces());
-    if stamp.counters.level < FACTS || (change.is_none() && relocated(&applied.effects).next().is_none()) {
+    if !has_current_rules(stamp.counters.level)
+        || (change.is_none() && relocated(&applied.effects).next().is_none())
+    {
         return Ok(());
     }
     let mut files = Files::new(view);

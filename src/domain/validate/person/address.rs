@@ -7,7 +7,7 @@ use super::super::{Checked, DETAIL_CHARS, LIST_ITEMS, at, at_most_items, refuse,
 use super::{free_text, is_alpha2, optional_date};
 use crate::date;
 use crate::fields::RESIDENCE_SINCE;
-use crate::level::VERSION_4;
+use crate::level::has_current_rules;
 use crate::units::addresses;
 
 /// Validates every address in a record, and its declaration of absence.
@@ -30,7 +30,7 @@ pub(super) fn residences(person: &Person, prefix: &str) -> Checked {
 pub(super) fn residence_since(person: &Person, prefix: &str, level: u32) -> Checked {
     let Some(since) = &person.permanent_residence_since else { return Ok(()) };
     let field = at(prefix, RESIDENCE_SINCE);
-    if level < VERSION_4 {
+    if !has_current_rules(level) {
         return refuse(ErrorReason::FieldInvalid, &field, api::RELATION_SINCE_NEEDS_UPGRADE);
     }
     if person.permanent_residence.is_none() {

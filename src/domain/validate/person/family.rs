@@ -8,14 +8,16 @@ use super::super::{
     old_id, personal_id, refuse, within,
 };
 use super::{is_nationality, known};
-use crate::level::{FACTS, HIGHEST, MARRIAGE_DAYS};
+use crate::level::{HIGHEST, has_current_rules};
 use crate::{date, text};
 
 /// Relations, marital status and household of a record, and the rules between them.
 pub(super) fn family(person: &Person, prefix: &str, level: u32) -> Checked {
     let p = person;
     relations(&p.relations, &at(prefix, "relations"), level)?;
-    if let Some(i) = p.relations.iter().position(|it| it.since.is_some()).filter(|_| level < MARRIAGE_DAYS) {
+    if let Some(i) =
+        p.relations.iter().position(|it| it.since.is_some()).filter(|_| !has_current_rules(level))
+    {
         let field = at(prefix, &format!("relations[{i}].since"));
         return refuse(ErrorReason::FieldInvalid, &field, api::RELATION_SINCE_NEEDS_UPGRADE);
     }
@@ -37,7 +39,8 @@ pub fn related_person(related: &RelatedPerson, field: &str) -> Checked {
 pub(in super::super) fn related_person_in(related: &RelatedPerson, field: &str, level: u32) -> Checked {
     let r = related;
     let refuse_part = |reason, name, detail| refuse(reason, &at(field, name), detail);
-    let is_unknown = r.kind() == RelationKind::SpouseUntilDeath && (r.person_uid == 0 || level < FACTS);
+    let is_unknown =
+        r.kind() == RelationKind::SpouseUntilDeath && (r.person_uid == 0 || !has_current_rules(level));
     if is_unknown || r.kind() == RelationKind::Unspecified {
         return refuse_part(ErrorReason::FieldInvalid, "kind", api::RELATION_KIND_REQUIRED);
     }

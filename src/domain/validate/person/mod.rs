@@ -24,7 +24,7 @@ use super::{
     Checked, LIST_ITEMS, NAME_CHARS, NAME_PART_CHARS, NATIONALITIES, RECORD_BYTES, as_reason, at,
     at_most_chars, at_most_items, old_id, personal_id, refuse, within,
 };
-use crate::level::{HIGHEST, VERSION_4};
+use crate::level::{CHANGES, HIGHEST, has_current_rules};
 use crate::matching::is_without_country;
 use crate::{date, identifier, text};
 
@@ -132,7 +132,7 @@ pub fn born_by(birth: Option<&PartialDate>, time_ms: u64) -> Checked {
 /// Like [`born_by`], in a cluster version. From [`VERSION_4`] on, the last valid date is today in Viet Nam.
 pub(crate) fn not_in_future(day: Option<&PartialDate>, time_ms: u64, level: u32) -> Checked {
     let latest = match level {
-        0..VERSION_4 => date::day_of(time_ms.saturating_add(DAY_MS)),
+        0..CHANGES => date::day_of(time_ms.saturating_add(DAY_MS)),
         _ => date::day_in_viet_nam(time_ms),
     };
     match day {
@@ -150,7 +150,7 @@ pub(crate) fn is_alpha2(code: &str) -> bool {
 
 /// Whether a code has the form of a nationality in cluster version `level`.
 pub(crate) fn is_nationality(code: &str, level: u32) -> bool {
-    is_alpha2(code) || (level >= VERSION_4 && is_without_country(code))
+    is_alpha2(code) || (has_current_rules(level) && is_without_country(code))
 }
 
 fn birth_name(name: Option<&PersonName>, field: &str, level: u32) -> Checked {
@@ -219,7 +219,7 @@ pub(super) fn nationalities(codes: &[String], field: &str, level: u32) -> Checke
     for (i, code) in codes.iter().enumerate() {
         let invalid = |detail| refuse(ErrorReason::FieldInvalid, &format!("{field}[{i}]"), detail);
         if !is_nationality(code, level) {
-            return invalid(if level < VERSION_4 {
+            return invalid(if !has_current_rules(level) {
                 api::COUNTRY_CODE_FORMAT
             } else {
                 api::NATIONALITY_FORMAT

@@ -15,7 +15,7 @@ use super::super::{
 use super::{distinct, free_text, known, optional_date};
 use crate::credential::is_later;
 use crate::date;
-use crate::level::{HIGHEST, VERSION_4, of_credential_type};
+use crate::level::{HIGHEST, has_current_rules, of_credential_type};
 
 /// Maximum characters in a credential's class before cluster version [`VERSION_4`].
 const SHORT_CLASS_CHARS: usize = 20;
@@ -43,7 +43,7 @@ pub fn credential(credential: &Credential, field: &str) -> Checked {
 pub(crate) fn credential_in(credential: &Credential, field: &str, level: u32) -> Checked {
     let c = credential;
     credential_key_in(c.r#type, &c.number, field, level)?;
-    let class_chars = if level < VERSION_4 { SHORT_CLASS_CHARS } else { CREDENTIAL_CLASS_CHARS };
+    let class_chars = if !has_current_rules(level) { SHORT_CLASS_CHARS } else { CREDENTIAL_CLASS_CHARS };
     let texts = [
         ("credential_class", &c.credential_class, class_chars),
         ("issuing_authority", &c.issuing_authority, PLACE_CHARS),
@@ -84,8 +84,9 @@ pub(crate) fn credential_key_in(kind: i32, number: &str, field: &str, level: u32
         return refuse(ErrorReason::FieldInvalid, &at(field, "type"), api::CREDENTIAL_TYPE_REQUIRED);
     }
     at_most_chars(number, CREDENTIAL_NUMBER_CHARS, || at(field, "number"))?;
-    let character =
-        |c: char| matches!(c, 'A'..='Z' | '0'..='9' | '-' | '/' | '.') || (c == 'Đ' && level >= VERSION_4);
+    let character = |c: char| {
+        matches!(c, 'A'..='Z' | '0'..='9' | '-' | '/' | '.') || (c == 'Đ' && has_current_rules(level))
+    };
     if number.is_empty() || !number.chars().all(character) {
         let detail = api::CREDENTIAL_NUMBER_FORMAT;
         return refuse(ErrorReason::FieldInvalid, &at(field, "number"), detail);

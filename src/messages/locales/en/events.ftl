@@ -138,3 +138,5 @@ credential-several-holders = several people hold a certificate with this number:
 claim-date-attributes = only the marital status, physical status, nationality, and permanent or temporary residence can be verified for a date
 claim-date-values = the date must have a month and a day, and must not be in the future
 note-date-undetermined = the recorded dates do not establish the value on that day
+write-needs-cluster-version = writes need cluster version 5 or later, but the cluster is at version { $current }. Nothing was changed; `dancu cluster upgrade` shows what is missing
+write-upgrade-blocked = writes need cluster version 5 or later, but these nodes are down, run an earlier release or hold the version: { $nodes }. Nothing was changed; see `dancu cluster upgrade`

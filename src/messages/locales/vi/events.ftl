@@ -138,3 +138,5 @@ credential-several-holders = nhiều người có giấy mang số này: hãy nh
 claim-date-attributes = chỉ có thể xác thực theo ngày đối với tình trạng hôn nhân, tình trạng sống, quốc tịch, nơi thường trú và nơi tạm trú
 claim-date-values = ngày phải có đủ ngày, tháng và không được ở tương lai
 note-date-undetermined = các ngày đã ghi không đủ để xác định thông tin vào ngày đó
+write-needs-cluster-version = việc ghi cần phiên bản cụm từ 5 trở lên, nhưng cụm đang ở phiên bản { $current }. Chưa có gì thay đổi; xem `dancu cluster upgrade`
+write-upgrade-blocked = việc ghi cần phiên bản cụm từ 5 trở lên, nhưng các nút sau đang dừng, chạy bản cũ hoặc giữ phiên bản: { $nodes }. Chưa có gì thay đổi; xem `dancu cluster upgrade`

@@ -1,7 +1,7 @@
 //! Tests reads of rows that are only on the disk: how many blocks they take, and that an attempt from memory neither reads the
 //! disk nor gives a wrong answer.
 
-use dancu_domain::level::CHANGES;
+use dancu_domain::level::HIGHEST;
 use dancu_runtime::reads;
 
 use super::super::warm_up::ROWS_AT_ONCE;
@@ -22,7 +22,7 @@ fn registered(people: u32) -> (Disk, Log) {
     let commands = (1..=people).map(|n| log.command(create(holder(n, "An")))).collect();
     let replies = replies(disk.store.apply(&[log.batch(commands)]).unwrap()).remove(0);
     assert_eq!(written(replies.last().unwrap()).person_uid, u64::from(people));
-    log.level = CHANGES;
+    log.level = HIGHEST;
     disk.store.apply(&[log.batch(Vec::new())]).unwrap();
     (cold(disk), log)
 }

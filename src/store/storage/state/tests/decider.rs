@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use dancu_domain::level::CHANGES;
+use dancu_domain::level::HIGHEST;
 use dancu_domain::other_rules::as_build;
 use dancu_messages::api;
 use dancu_proto::registry::event::Event as Life;
@@ -216,7 +216,7 @@ fn rejection_that_every_node_decides_is_stored_as_released() {
         detail: "this personal id belongs to another person".to_owned(),
         ..Rejection::default()
     };
-    for level in [0, 1, CHANGES] {
+    for level in [0, 1, HIGHEST] {
         let ((entries, retry), disk) = (log_with_rejection(level), Disk::new());
         let first = replies(disk.store.apply(&entries).unwrap()).concat().pop().unwrap();
         assert_eq!(first.outcomes()[0].rejection(), Some(&released), "cluster version {level}");
@@ -226,7 +226,7 @@ fn rejection_that_every_node_decides_is_stored_as_released() {
 
 #[test]
 fn rejection_that_the_leader_decides_is_stored_with_its_message_id() {
-    let ((entries, retry), mut leader) = (log_with_rejection(CHANGES), TestLeader::new());
+    let ((entries, retry), mut leader) = (log_with_rejection(HIGHEST), TestLeader::new());
     for entry in entries.iter().chain([&retry]) {
         leader.take(entry, Making { with_account: true, ..ALL });
         leader.apply(usize::MAX);
@@ -253,12 +253,12 @@ fn marries(uid: u64) -> Op {
     Op::Write(Write { write: Some(write::Write::Event(event.into())) })
 }
 
-/// From [`CHANGES`] on, all nodes store what the leader decided, whichever build the leader runs.
+/// From [`HIGHEST`] on, all nodes store what the leader decided, whichever build the leader runs.
 #[test]
 fn builds_with_different_rules_have_equal_states() {
     let mut last_replies = Vec::new();
     for other_leads in [false, true] {
-        let mut log = Log { level: CHANGES, time_ms: 1_700_000_000_000, ..Log::default() };
+        let mut log = Log { level: HIGHEST, time_ms: 1_700_000_000_000, ..Log::default() };
         let entries = [log.members(&[1, 2]), log.one(create(person(1, "An"))), log.one(marries(1))];
         let (mut leader, follower) = (TestLeader::new(), Disk::new());
         as_build(other_leads, || {
@@ -278,14 +278,14 @@ fn builds_with_different_rules_have_equal_states() {
 fn commands_after_a_version_increase_have_the_same_result_in_all_builds() {
     let mut log = Log { time_ms: 1_700_000_000_000, ..Log::default() };
     let mut entries = vec![log.members(&[1]), log.one(create(person(1, "An")))];
-    log.level = CHANGES;
+    log.level = HIGHEST;
     entries.push(log.batch(vec![Command::default()]));
     log.level = 0;
     entries.push(log.one(marries(1)));
     let found = [false, true].map(|other| {
         let disk = Disk::new();
         as_build(other, || disk.store.apply(&entries).unwrap());
-        assert_eq!(disk.store.level(), CHANGES);
+        assert_eq!(disk.store.level(), HIGHEST);
         fingerprint(&disk.store)
     });
     assert_eq!(found[0], found[1]);

@@ -233,17 +233,16 @@ fn ethnicity_is_preserved_when_the_list_of_codes_changes() {
 #[test]
 fn record_from_before_version_4_is_read_as_vietnamese() {
     use dancu_domain::fields::Fields;
-    use dancu_domain::level::VERSION_4;
     use dancu_proto::registry::PersonField::{Gender, Nationalities};
     let (mut log, disk) = (Log::default(), Disk::new());
-    log.level = VERSION_4 - 1;
+    log.level = 1;
     let french = Person { nationalities: vec!["FR".to_owned()], ..person(2, "Bình") };
     for person in [person(1, "An"), french] {
         apply_one(&disk.store, log.one(create(person)));
     }
     let of = |view: StateView, uid| found(&view, &by_uid(uid)).nationalities;
     assert!(of(disk.store.view(), 1).is_empty());
-    log.level = VERSION_4;
+    log.level = HIGHEST;
     apply_one(&disk.store, log.one(create(person(3, "Chi"))));
     for fields in [Fields::ALL, Fields::IDENTITY.with(Nationalities)] {
         let read = [1, 2, 3].map(|uid| of(disk.store.view().of_fields(fields), uid).concat());

@@ -36,13 +36,13 @@ fn rejection_is_stored_like_any_reply() {
 
 #[test]
 fn refused_import_chunk_is_decided_again_until_it_is_applied() {
-    use dancu_domain::level::{CHANGES, VERSION_4};
+    use dancu_domain::level::HIGHEST;
     use dancu_proto::store::Sender;
 
     for (level, method, is_decided_again) in [
-        (VERSION_4, "PopulationRegistry/Import", true),
-        (VERSION_4, "PopulationRegistry/CreatePerson", false),
-        (CHANGES, "PopulationRegistry/Import", false),
+        (HIGHEST, "PopulationRegistry/Import", true),
+        (HIGHEST, "PopulationRegistry/CreatePerson", false),
+        (1, "PopulationRegistry/Import", false),
     ] {
         let (mut log, disk) = (Log { level, ..Log::default() }, Disk::new());
         // The agency is unknown, so only a command that needs no permissions is accepted.

@@ -1,6 +1,6 @@
 //! Tests that the index of residents follows the records, also while it is being built, and that a page reads no other rows.
 
-use dancu_domain::level::{FACTS, HIGHEST};
+use dancu_domain::level::HIGHEST;
 use dancu_domain::units;
 use dancu_proto::registry::{Address, ResidenceKind, UnitEdition};
 
@@ -38,7 +38,7 @@ fn page(disk: &Disk, commune: &str, after: u64, limit: usize) -> Vec<u64> {
 #[test]
 fn index_is_built_in_steps_while_people_move() {
     const PEOPLE: u32 = 2500;
-    let mut log = Log { level: FACTS - 1, ..Log::default() };
+    let mut log = Log { level: 1, ..Log::default() };
     let mut disk = populated(&mut log, PEOPLE);
     let mut homes: Vec<&str> = (0..=PEOPLE as usize).map(|n| COMMUNES[n % 3]).collect();
     let (mut random, mut steps) = (ChaCha8Rng::seed_from_u64(1), 0);
