@@ -9,7 +9,7 @@
 //! | An adopted child is [under 16](ADOPTED_UNDER), or [under 18](ADOPTED_BY_KIN_UNDER) if adopted by a step-parent, uncle or aunt. | law 52/2010/QH12 article 8 | 1 January 2011 |
 //! | An adopter other than a step-parent, uncle or aunt is at least [20 years](ADOPTER_OLDER_BY) older than the child. | law 52/2010/QH12 article 14 | 1 January 2011 |
 //! | If both parents have the same ethnicity, their child has that ethnicity. | law 91/2015/QH13 article 29 | 1 January 2017 |
-//! | A child is Vietnamese by descent or by birth in Viet Nam, in the cases that `command::inheritance` lists. | law 24/2008/QH12 articles 15 to 17 | 1 July 2009 |
+//! | A child is Vietnamese by descent or by birth in Viet Nam, in the cases that `command::events::inheritance` lists. | law 24/2008/QH12 articles 15 to 17 | 1 July 2009 |
 //! | A child [under 18](ADULT) resides with the parents. | law 68/2020/QH14 article 12 | 1 July 2021 |
 //! | The members of a household live at one lawful residence, and one of them is its head. | law 68/2020/QH14 article 10 | 1 July 2021 |
 //! | A person has one permanent and at most one temporary residence at a time. | law 68/2020/QH14 article 3 | 1 July 2021 |
@@ -22,7 +22,7 @@
 //!
 //! Some of these rules have legal exceptions, and a record cannot show whether an exception applies. The registry rejects a write
 //! that violates such a rule with a plausibility warning. An officer can then confirm that the write is correct, and the registry
-//! accepts it (see `command::doubt`).
+//! accepts it (see `command::rules::doubt`).
 //!
 //! # Not checked
 //!

@@ -74,7 +74,6 @@ use dancu_proto::store::command::Op;
 use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::{Command, PutPolicyItem, Reply, reply};
 
-use super::command::is_annulment;
 use super::editions::needs_version_4;
 use super::policy::refusal::named;
 
@@ -242,6 +241,14 @@ fn of_write(write: &Write) -> u32 {
         needed_if(is_new_event, FACTS),
     ];
     keys.chain(credentials_in(write).iter().map(of_credential)).chain(rest).max().unwrap_or_default()
+}
+
+/// Whether a write annuls an event or revives an id. Builds of the first release do not know these writes.
+#[doc(hidden)]
+pub fn is_annulment(write: &Write) -> bool {
+    use Life::{AnnulDeath, AnnulMarriage, AnnulMerge, RevivePersonalId};
+    let Some(Kind::Event(event)) = &write.write else { return false };
+    matches!(event.event, Some(AnnulDeath(_) | AnnulMarriage(_) | AnnulMerge(_) | RevivePersonalId(_)))
 }
 
 /// Whether an event is of a kind that [`FACTS`] introduced.

@@ -90,6 +90,7 @@ pub mod level;
 pub mod matching;
 #[doc(hidden)]
 pub mod other_rules;
+mod patch;
 pub mod policy;
 pub mod population;
 pub mod protection;

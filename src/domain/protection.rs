@@ -6,7 +6,7 @@
 //!
 //! A [`Veil`] is what a record's protections hide on one day. It is applied to rows as they leave storage, before any rule looks at
 //! them. Verdicts, searches, provinces, households, warnings and rejections are computed from veiled rows, so they cannot depend on
-//! a hidden value. Two views apply it: `command::veiled` for writes, and the node's `service::read::records` for reads.
+//! a hidden value. Two views apply it: `command::transaction::veiled` for writes, and the node's `service::read::records` for reads.
 //!
 //! | kind | hidden from callers without `SEE_PROTECTED` |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! Change requests: who reviews them, where they are filed, and what each caller may see of them. `command::requests` takes their
+//! Change requests: who reviews them, where they are filed, and what each caller may see of them. `command::writes::requests` takes their
 //! steps.
 //!
 //! ```text

@@ -22,9 +22,9 @@ use tonic::Code;
 /// test covers the mapping from disk faults to a status. For ID_SPACE_EXHAUSTED and RECEIPT_KEY_REFUSED, the tests cover the
 /// decision on a full registry. For approvals, and the state and the limits of change requests, they cover the decision too.
 const ELSEWHERE: [(ErrorReason, &str); 30] = [
-    (ErrorReason::ApprovalRequired, "src/domain/command/requests/tests.rs"),
-    (ErrorReason::ChangeRequestState, "src/domain/command/requests/tests.rs"),
-    (ErrorReason::ChangeRequestLimit, "src/domain/command/requests/tests.rs"),
+    (ErrorReason::ApprovalRequired, "src/domain/command/writes/requests/tests.rs"),
+    (ErrorReason::ChangeRequestState, "src/domain/command/writes/requests/tests.rs"),
+    (ErrorReason::ChangeRequestLimit, "src/domain/command/writes/requests/tests.rs"),
     (ErrorReason::ChangeRequestUnknown, "tests/it/cluster_permissions.rs"),
     (ErrorReason::FeedUnknown, "tests/it/cluster_feed.rs"),
     (ErrorReason::OtherCluster, "tests/it/cluster_lineage.rs"),
@@ -40,9 +40,9 @@ const ELSEWHERE: [(ErrorReason, &str); 30] = [
     (ErrorReason::AuditUnavailable, "src/node/service/tests/live/audit.rs"),
     (ErrorReason::MethodNotPermitted, "tests/it/cluster_tls.rs"),
     (ErrorReason::AgencyMismatch, "tests/it/cluster_tls.rs"),
-    (ErrorReason::IdSpaceExhausted, "src/domain/command/numbers.rs"),
+    (ErrorReason::IdSpaceExhausted, "src/domain/command/records/numbers.rs"),
     (ErrorReason::ReceiptUnavailable, "tests/it/cluster_receipt.rs"),
-    (ErrorReason::ReceiptKeyRefused, "src/domain/command/receipt_key.rs"),
+    (ErrorReason::ReceiptKeyRefused, "src/domain/command/admin/receipt_key.rs"),
     (ErrorReason::AgencyUnknown, "tests/it/cluster_permissions.rs"),
     (ErrorReason::AgencySuspended, "tests/it/cluster_policy.rs"),
     (ErrorReason::PurposeNotLicensed, "tests/it/cluster_policy.rs"),

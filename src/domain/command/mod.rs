@@ -34,7 +34,7 @@
 //! revision. If a record already has the requested content, the reply has `changed: false` and no counter advances.
 //!
 //! When a personal id is removed or replaced, the old id moves to the record's list `cancelled_personal_ids`, so that a lookup
-//! by that id still finds the person. An update cannot remove an id from that list (see [`aliases`]).
+//! by that id still finds the person. An update cannot remove an id from that list (see `rules::aliases`).
 //!
 //! # Terms
 //!
@@ -46,49 +46,21 @@
 //! * A **plausibility warning** (`Doubt`) marks a write that is probably a mistake but may be correct.
 //! * The **writer** is the agency that sent the command.
 //!
-//! # Files
+//! # Layers
 //!
-//! | file | contents |
+//! Each directory imports only those above it in this table.
+//!
+//! | directory | contents |
 //! |---|---|
-//! | `mod.rs` | the interface and the counters |
-//! | `set.rs` | write sets |
-//! | `check_write.rs` | evaluates a write without applying it |
-//! | `trail.rs` | the audit record of the applied writes |
-//! | `write.rs` | dispatches one write to its operation |
-//! | `create.rs`, `replace.rs`, `patch.rs` | add a record, replace it, or replace the fields in an update mask |
-//! | `birth.rs`, `death.rs`, `marriage.rs`, `divorce.rs`, `residence.rs`, `stay.rs`, `nationality.rs`, `correction.rs`, `adoption.rs` | life events |
-//! | `couple.rs` | keeps a marriage the same in the facts of both spouses |
-//! | `legacy/` | life events before cluster version 5 |
-//! | `inheritance.rs` | the values that a newborn gets from the parents |
-//! | `spouse.rs` | finds a person's registered spouse, including for imported records |
-//! | `household.rs` | updates the other members of a household after an event |
-//! | `annul/` | annuls a fact or a merge, and revives a personal id |
-//! | `merge.rs`, `status.rs` | merge duplicate records; deactivate or reactivate a record |
-//! | `numbers.rs`, `credential.rs`, `eid.rs` | generated personal ids, credentials, and electronic identity accounts |
-//! | `certificate.rs` | birth and marriage certificates, whose numbers can have several holders |
-//! | `protection.rs` | orders and lifts the protections of people at risk |
-//! | `veiled.rs` | hides protected data from the rules, and keeps it in the rows to write |
-//! | `context.rs` | the inputs and the result of evaluating a write |
-//! | `drafts.rs` | working copies of the records that a write changes |
-//! | `finish.rs` | checks those copies and turns them into effects |
-//! | `links.rs` | helpers for links |
-//! | `protected_fields.rs` | fields that callers may not write |
-//! | `checks.rs` | consistency rules between a changed record and the rest of the registry |
-//! | `lost_update.rs` | rejects a write that would overwrite a value that changed after the sender read it |
-//! | `doubt.rs` | plausibility warnings |
-//! | `duplicates.rs`, `identity.rs` | detect records that may belong to the same person |
-//! | `aliases.rs` | the secondary indexes by number, household and name |
-//! | `node.rs` | node ids |
-//! | `restriction.rs`, `shares.rs` | the assignments of nodes that do not vote, and their daily shares |
-//! | `administration.rs` | describes changes of policies, consents and members for the audit trail |
-//! | `requests/` | change requests: reports, proposals and approvals |
-//! | `policy.rs` | policies, consents, guess budgets and call quotas |
-//! | `checkpoint.rs` | checkpoints of the nodes' audit logs |
-//! | `receipt_key.rs` | the keys with which nodes sign receipts |
-//! | `recovery.rs` | starts a cluster that continues the registry of an earlier one |
-//! | `overlay.rs` | a view that includes effects that have not been written yet |
-//! | `empty_view.rs` | a view of an empty registry |
-//! | `shared_key.rs` | finds the new people who may conflict with each other; all others can be added in any order |
+//! | `view` | what a decision reads, and what it returns |
+//! | `transaction` | the drafts of one write, and the registry as its writer may see it |
+//! | `rules` | the checks, warnings and consequences that several kinds of write share |
+//! | `records` | creations, updates, merges, personal ids, documents and protections |
+//! | `events` | life events |
+//! | `annul` | annulments |
+//! | `replay` | the life events of cluster versions 0 and 1 |
+//! | `admin` | nodes, policies, consents, limits and recovery |
+//! | `writes` | dispatch, write sets, checks, change requests and audit records |
 //!
 //! # Deliberately absent
 //!
@@ -98,262 +70,44 @@
 //! * A clock. Commands arrive in timestamped batches. The storage layer copies the batch's timestamp to `Counters::time_ms`, and
 //!   `decide` uses that as the current time.
 
-mod administration;
-mod adoption;
-mod aliases;
+mod admin;
 mod annul;
-mod birth;
-mod certificate;
-mod check_write;
-mod checkpoint;
-mod checks;
-mod chronology;
-#[cfg(test)]
-mod consequence_tests;
-mod context;
-mod correction;
-mod couple;
-mod create;
-mod credential;
-mod death;
-mod divorce;
-mod doubt;
-#[cfg(test)]
-mod doubt_tests;
-mod drafts;
-mod duplicates;
-#[cfg(test)]
-mod edition_tests;
-mod eid;
-mod empty_view;
-#[cfg(test)]
-mod event_tests;
-#[cfg(test)]
-mod fact_tests;
-mod finish;
-mod household;
-#[cfg(test)]
-mod household_tests;
-mod identity;
-mod inheritance;
-mod legacy;
-mod links;
-mod lost_update;
-mod marriage;
-#[cfg(test)]
-mod marriage_tests;
-mod merge;
-#[cfg(test)]
-mod model;
-mod nationality;
-mod node;
-mod numbers;
-mod overlay;
-pub(crate) mod patch;
-#[cfg(test)]
-mod people_tests;
-mod plates;
-mod policy;
-#[cfg(test)]
-mod policy_tests;
-#[cfg(test)]
-mod properties;
-mod protected_fields;
-mod protection;
-#[cfg(test)]
-mod protection_tests;
-#[cfg(test)]
-mod random_events;
-#[cfg(test)]
-mod random_facts;
-#[cfg(test)]
-mod reach_tests;
-mod receipt_key;
-mod recovery;
-mod replace;
-mod requests;
-mod residence;
-mod restriction;
-#[cfg(test)]
-mod restriction_tests;
-mod set;
-mod shared_key;
-mod shares;
-mod spouse;
-mod status;
-mod stay;
+mod events;
+mod records;
+mod replay;
+mod rules;
 #[cfg(test)]
 mod tests;
-mod trail;
-#[cfg(test)]
-mod trail_tests;
-#[cfg(test)]
-mod unusual_tests;
-mod veiled;
-#[cfg(test)]
-mod view_tests;
-mod write;
+mod transaction;
+mod view;
+mod writes;
 
 use std::borrow::Cow;
-use std::fmt;
-use std::sync::Arc;
 
-#[doc(hidden)]
-pub use administration::{accepted_change, requested_change};
-pub use aliases::{Alias, aliases_of, leads_to};
-pub use annul::is_annulment;
-use context::{CommandContext, Origin};
-pub use couple::is_stated_spouse;
+use dancu_messages::api;
 pub use dancu_proto::error::doubt_text;
-pub use empty_view::Nobody;
-pub use identity::may_be_one;
-pub use numbers::entropy_bytes;
-pub use overlay::{Layer, Overlay};
-pub use recovery::SKIPPED_UIDS;
-pub use shared_key::SharedKey;
-use trail::Trail;
-#[doc(hidden)]
-pub use trail::kind_of_write;
-use veiled::Veiled;
-
-use dancu_messages::{Message, api};
-use dancu_proto::error::reject;
 use dancu_proto::registry::{AccessRecord, ErrorReason, Person, Rejection, RequestContext};
 use dancu_proto::store::command::Op;
-use dancu_proto::store::{
-    AuditLogRow, Command, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, Reply, reply,
-};
+use dancu_proto::store::{Command, reply};
 
-use super::policy::{Licence, Policies, PolicyKey};
-
-/// Read access to the registry for `decide`. All methods read from one consistent state. An error is a local fault and aborts
-/// the decision.
-pub trait View {
-    /// Why a row could not be read.
-    type Error: std::error::Error;
-
-    /// The current record of a person.
-    fn person(&self, uid: u64) -> Result<Option<Arc<PersonRow>>, Self::Error>;
-    /// The newest version in the history that is older than a revision; `None` if there is none or it was compacted.
-    /// The history does not contain the current version.
-    fn version_before(&self, uid: u64, revision: u64) -> Result<Option<Arc<PersonRow>>, Self::Error>;
-    /// The holder of a personal id, active or cancelled.
-    fn personal_id(&self, number: &str) -> Result<Option<PersonalIdRow>, Self::Error>;
-    /// The first `limit` holders of an alias, in ascending order. The number of holders of one CMND number is
-    /// unbounded.
-    fn holders(&self, alias: &Alias, limit: usize) -> Result<Vec<u64>, Self::Error>;
-    /// The members of a household, in ascending order, including those whom a protection hides from [`View::holders`]. Only the
-    /// limit on a household's size may depend on them.
-    fn all_members(&self, file: &str) -> Result<Vec<u64>, Self::Error> {
-        self.holders(&Alias::Household(file.to_owned()), usize::MAX)
-    }
-    /// People who have lost an alias. The list includes at least those whose last version with the alias is still in the history.
-    /// It may include others, so a decision must check that version. The default suits a view without a history.
-    fn former_holders(&self, _alias: &Alias) -> Result<Vec<u64>, Self::Error> {
-        Ok(Vec::new())
-    }
-    /// The row of a node id, if it was assigned.
-    fn node(&self, id: u64) -> Result<Option<NodeRow>, Self::Error>;
-    /// The id of the member with this name, or `None` if no current member has it.
-    fn live_node_named(&self, name: &str) -> Result<Option<u64>, Self::Error>;
-    /// The latest checkpoint of a node's audit log, with its signing key.
-    fn audit_log(&self, node_id: u64) -> Result<Option<AuditLogRow>, Self::Error>;
-    /// A row of the policy table.
-    fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, Self::Error>;
-    /// All agencies, procedures and policies.
-    fn policies(&self) -> Arc<Policies>;
-    /// The keys with which a node signed receipts.
-    fn receipt_keys(&self, node_id: u64) -> Result<Option<ReceiptKeysRow>, Self::Error>;
-}
-
-/// The replicated counters. All are 0 in a fresh registry; the first uid and the first node id are 1.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counters {
-    /// The revision of the last change: the number of changes so far.
-    pub revision: u64,
-    /// The uid of the next person; 0 counts as 1.
-    pub next_person_uid: u64,
-    /// The id of the next node; 0 counts as 1.
-    pub next_node_id: u64,
-    /// The timestamp of the batch being applied, in milliseconds since 1970. It never decreases.
-    pub time_ms: u64,
-    /// The number of people in the registry.
-    pub persons: u64,
-    /// The [cluster version](super::level), which determines the rules. Storage sets it from the batch. It never decreases.
-    pub level: u32,
-}
-
-/// A row to write. Storage executes effects in order.
-#[derive(Clone, PartialEq)]
-pub enum Effect {
-    /// Writes a person's record; the previous version, if any, goes into the history.
-    PutPerson {
-        /// The new version.
-        row: Arc<PersonRow>,
-        /// The version that it replaces.
-        previous: Option<Arc<PersonRow>>,
-    },
-    /// Writes the index row of a personal id.
-    PutPersonalId {
-        number: String,
-        /// Its holder.
-        row: PersonalIdRow,
-    },
-    /// Adds a holder of an alias.
-    AddHolder {
-        alias: Alias,
-        /// The holder.
-        uid: u64,
-    },
-    /// Removes a holder of an alias.
-    RemoveHolder {
-        alias: Alias,
-        /// The holder.
-        uid: u64,
-    },
-    /// Writes a node id's row.
-    PutNode { id: u64, row: NodeRow },
-    /// Writes the audit log row of a node.
-    PutAuditLog {
-        /// The node.
-        id: u64,
-        row: AuditLogRow,
-    },
-    /// Writes a row of the policy table. An empty row deletes it.
-    PutPolicy { key: PolicyKey, row: PolicyRow },
-    /// Writes the keys with which a node signs receipts.
-    PutReceiptKeys {
-        /// The node.
-        id: u64,
-        row: ReceiptKeysRow,
-    },
-}
-
-/// Prints the kind of row and its internal id, never an identifier of a person.
-impl fmt::Debug for Effect {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::PutPerson { row, .. } => write!(f, "PutPerson({})", uid_of(row)),
-            Self::PutPersonalId { row, .. } => write!(f, "PutPersonalId({})", row.person_uid),
-            Self::AddHolder { uid, .. } => write!(f, "AddHolder({uid})"),
-            Self::RemoveHolder { uid, .. } => write!(f, "RemoveHolder({uid})"),
-            Self::PutNode { id, .. } => write!(f, "PutNode({id})"),
-            Self::PutAuditLog { id, .. } => write!(f, "PutAuditLog({id})"),
-            Self::PutPolicy { .. } => f.write_str("PutPolicy"),
-            Self::PutReceiptKeys { id, .. } => write!(f, "PutReceiptKeys({id})"),
-        }
-    }
-}
-
-/// The result of a command.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Decision {
-    /// Rows to write; empty when nothing changed.
-    pub effects: Vec<Effect>,
-    pub reply: Reply,
-    /// The counters afterwards.
-    pub counters: Counters,
-}
+#[doc(hidden)]
+pub use self::admin::describe::{accepted_change, requested_change};
+pub use self::admin::recovery::SKIPPED_UIDS;
+use self::admin::{checkpoint, node, policy, receipt_key, recovery, restriction, shares};
+pub use self::records::numbers::entropy_bytes;
+pub use self::rules::couple::is_stated_spouse;
+pub use self::rules::identity::may_be_one;
+pub use self::rules::shared_key::SharedKey;
+use self::transaction::context::{CommandContext, Origin};
+use self::transaction::veiled::Veiled;
+pub use self::view::{Alias, Counters, Decision, Effect, Layer, Nobody, Overlay, View, aliases_of, leads_to};
+use self::view::{Step, Stop, decision};
+use self::writes::trail::Trail;
+#[doc(hidden)]
+pub use self::writes::trail::kind_of_write;
+use self::writes::{check_write, requests, set, write};
+pub use crate::level::is_annulment;
+use crate::policy::Licence;
 
 /// Decides a command. The same rows, counters and command produce the same decision on every node. A malformed command is
 /// rejected. An error is returned only if the view fails.
@@ -475,44 +229,4 @@ fn try_decide<V: View>(
     }?;
     trail.add_administration(command, &decided.reply)?;
     shares::charge(stored, command, decided)
-}
-
-/// Why a decision ended early: a rejection, which becomes the reply, or a failed read of the view.
-enum Stop<E> {
-    Rejected(Rejection),
-    View(E),
-}
-
-/// The result of a step towards a decision.
-type Step<V, T = ()> = Result<T, Stop<<V as View>::Error>>;
-
-impl<E> From<Rejection> for Stop<E> {
-    fn from(rejection: Rejection) -> Self {
-        Self::Rejected(rejection)
-    }
-}
-
-impl<E> Stop<E> {
-    fn rejected<T>(reason: ErrorReason, field: &str, detail: impl Into<Message>) -> Result<T, Self> {
-        Err(Self::Rejected(reject(reason, field, detail)))
-    }
-}
-
-fn decision(effects: Vec<Effect>, reply: reply::Reply, counters: Counters) -> Decision {
-    Decision { effects, reply: Reply { reply: Some(reply), revision: counters.revision }, counters }
-}
-
-/// The uid in a row. Returns 0 for a row without a person, which storage never contains.
-fn uid_of(row: &PersonRow) -> u64 {
-    row.person.as_ref().map_or(0, |person| person.uid)
-}
-
-/// The revision of a version.
-fn revision_of(row: &PersonRow) -> u64 {
-    row.person.as_ref().map_or(0, |person| person.record_revision)
-}
-
-/// The next id of a counter. Ids start at 1, also while the counter is 0.
-fn next(counter: u64) -> u64 {
-    counter.max(1)
 }

@@ -10,7 +10,7 @@
 //!   event or updates the other records so that the rule still holds.
 //! * Any other rule has exceptions in real life or in law, such as twins born days apart. If an event would violate it, the
 //!   registry rejects the event with a plausibility warning until an officer confirms that the event is correct
-//!   (`command::doubt`). This module reports the violation even if it was confirmed.
+//!   (`command::rules::doubt`). This module reports the violation even if it was confirmed.
 //!
 //! A violation is reported as a [`Finding`]. It identifies a person only by uid (internal record id), so it is safe to print and
 //! log.
@@ -25,7 +25,7 @@
 //! # Deliberately absent
 //!
 //! * Rules within one field or record. Every write checks those (`validate`).
-//! * Checks that the lookup indexes agree with the records (see `command::aliases`).
+//! * Checks that the lookup indexes agree with the records (see `command::rules::aliases`).
 //! * Distinguishing adopted from biological children. A record does not say whether a child is adopted, so no rule about
 //!   births can be certain.
 

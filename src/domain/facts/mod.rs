@@ -31,7 +31,7 @@
 //! # Deliberately absent
 //!
 //! * Names, documents and the current residence. They have no periods, and the versions of the record keep their past.
-//! * Events from before cluster version 5. They stay in those versions, and `command::legacy` annuls them.
+//! * Events from before cluster version 5. They stay in those versions, and `command::annul` annuls them.
 
 mod past;
 mod period;

@@ -64,7 +64,7 @@ impl Visible {
     }
 
     /// Applies what a writer has made of the visible facts to the stored ones. Under a protection of the whereabouts, the writer's
-    /// residences are ignored, because `command::veiled` decides on the record which of them count.
+    /// residences are ignored, because `command::transaction::veiled` decides on the record which of them count.
     pub(crate) fn restore(&self, stored: &[Fact], written: &[Fact], own: Veil) -> Vec<Fact> {
         let mut hidden: Vec<_> =
             (0..stored.len()).filter(|position| !self.positions.contains(position)).collect();

@@ -10,9 +10,9 @@ use dancu_proto::registry::{ErrorReason, Event, FactKind, Operation, Person, Per
 
 use super::Licence;
 use super::refusal::named;
-use crate::command::is_annulment;
-use crate::command::patch::is_path;
 use crate::fields::{self, Set};
+use crate::level::is_annulment;
+use crate::patch::is_path;
 
 /// The operation that a write needs permission for, or `None` for an empty write.
 pub fn needs_of(write: &Write) -> Option<Operation> {

@@ -22,9 +22,9 @@ use super::{
     BATCH_BYTES, BATCH_ITEMS, Checked, PLACE_CHARS, as_reason, at_most_chars, one_to, person, personal_id,
     refuse,
 };
-use crate::command::patch::is_path;
 use crate::fields::RESIDENCE_SINCE;
 use crate::level::{HIGHEST, has_current_rules};
+use crate::patch::is_path;
 use crate::text;
 
 /// A complete write of any kind.

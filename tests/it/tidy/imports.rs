@@ -58,6 +58,20 @@ pub fn direction(source: &Source) -> Vec<String> {
     complaints
 }
 
+/// Finds uses of a later layer of `domain::command`. The rest of the domain precedes all of them.
+pub fn command_layers(source: &Source) -> Vec<String> {
+    const LAYERS: [&str; 9] =
+        ["view", "transaction", "rules", "records", "events", "annul", "replay", "admin", "writes"];
+    let own = LAYERS.iter().position(|it| source.path.starts_with(&format!("src/domain/command/{it}/")));
+    let allowed = &LAYERS[..own.map_or(0, |own| own + 1)];
+    let used = ["crate::command", "super::command"]
+        .into_iter()
+        .flat_map(|root| uses(source.code_outside_tests(), root));
+    used.filter(|it| !allowed.contains(&it.as_str()))
+        .map(|it| format!("{}: must not use command::{it}", source.path))
+        .collect()
+}
+
 /// Finds uses of `dancu-store` in the API, other than those of the audit log and receipts. The API reads the state only through
 /// `raft`, which decides when a read is safe.
 pub fn state_through_raft(source: &Source) -> Vec<String> {
@@ -144,6 +158,9 @@ fn has_word(code: &str, word: &str) -> bool {
 
 #[test]
 fn forbidden_use_is_found() {
+    let rule =
+        Source::new("src/domain/command/rules/a.rs", "use crate::command::{view::View, events::birth};");
+    assert_eq!(command_layers(&rule).len(), 1);
     let bad = |path: &str, code: &str| direction(&Source::new(path, code)).len();
     assert_eq!(bad("src/store/storage/log.rs", "fn a() { crate::raft::Node::new() }"), 1);
     assert_eq!(

@@ -42,6 +42,7 @@ fn check_rust(folders: &[&str], rule: impl Fn(&Source) -> Vec<String>) {
 fn folders_are_used_in_one_direction() {
     check_rust(&["src/node", "src/store"], imports::direction);
     check_rust(&["src/node/service"], imports::state_through_raft);
+    check_rust(&["src/domain"], imports::command_layers);
 }
 
 #[test]

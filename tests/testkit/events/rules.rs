@@ -70,7 +70,7 @@ pub(super) fn decide(world: &World, write: &Write) -> Option<(u64, BTreeMap<u64,
 }
 
 /// Whether the outcome of a write may differ between cluster versions with and without facts. The model describes what both have in
-/// common, because it is also run against clusters that are being upgraded. `domain::command::fact_tests` covers the rest.
+/// common, because it is also run against clusters that are being upgraded. `domain::command::tests::timelines` covers the rest.
 pub(super) fn depends_on_facts(world: &World, write: &Write) -> bool {
     let known = |key: &Option<PersonKey>| {
         let mut drafts = Drafts::new(world);

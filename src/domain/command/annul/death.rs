@@ -8,16 +8,18 @@ use dancu_proto::registry::{
     FactKind, HouseholdReturn, Person, Rejection,
 };
 
-use super::{annulment, fact, history};
-use crate::command::death::LOCKED_BECAUSE;
-use crate::command::drafts::Drafts;
-use crate::command::{Step, View, couple, legacy};
+use super::{annulment, fact, old_death};
+use crate::command::events::death::LOCKED_BECAUSE;
+use crate::command::rules::couple;
+use crate::command::transaction::drafts::Drafts;
+use crate::command::transaction::{history, versions};
+use crate::command::view::{Step, View};
 use crate::facts;
 
 const PERSON: &str = "annul_death.person";
 
 /// Records the annulment.
-pub(in crate::command) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulDeath) -> Step<V> {
+pub(crate) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulDeath) -> Step<V> {
     let uid = people.find(annul.person.as_ref(), PERSON, PERSON)?;
     let (all, kind) = (people.facts(uid), if annul.missing { FactKind::Missing } else { FactKind::Death });
     people.grounds = annul.grounds.as_ref();
@@ -26,11 +28,11 @@ pub(in crate::command) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: 
             |it: &Fact| it.kind() == kind && it.annulled.as_ref().is_some_and(|by| by.grounds.is_some());
         let is_repeated = !people.get(uid).is_dead() && all.iter().any(is_annulled);
         // The history may still have an annulment from before there were facts. Otherwise this words the rejection.
-        return if is_repeated { Ok(()) } else { legacy::annul_death::annul(people, annul) };
+        return if is_repeated { Ok(()) } else { old_death::annul(people, annul) };
     };
     let revision = facts::revision(&all[position]);
     if precedes_facts(people, uid, &all, position)? {
-        return legacy::annul_death::annul(people, annul);
+        return old_death::annul(people, annul);
     }
     if !annul.reinstate.is_empty() {
         let before = history::before(people.view, uid, revision)?.unwrap_or_default();
@@ -44,11 +46,11 @@ fn precedes_facts<V: View>(people: &Drafts<'_, V>, uid: u64, all: &[Fact], posit
     Ok(all[position].kind() == FactKind::Death
         && facts::revision(&all[position]) == 0
         && facts::last(all, FactKind::Marriage).is_none()
-        && legacy::annul_death::has_death_in_history(people.view, uid)?)
+        && versions::has_death_in_history(people.view, uid)?)
 }
 
 /// Annuls a death or a missing-person declaration of a drafted person. `event` is the annulment's field in the request.
-pub(super) fn void<V: View>(
+pub(crate) fn void<V: View>(
     people: &mut Drafts<'_, V>,
     (uid, position): (u64, usize),
     household: Option<&HouseholdReturn>,
@@ -63,7 +65,7 @@ pub(super) fn void<V: View>(
             household: household.copied(),
             ..AnnulDeath::default()
         };
-        return legacy::annul_death::annul(people, &annul);
+        return old_death::annul(people, &annul);
     }
     let revision = facts::revision(&all[position]);
     people.annuls = annulment(AnnulledKind::Death, revision, people.grounds);
@@ -86,7 +88,7 @@ pub(super) fn void<V: View>(
 }
 
 /// Restores the status that credentials had before the death.
-pub(in crate::command) fn reinstate(
+pub(crate) fn reinstate(
     person: &mut Person,
     before: &Person,
     keys: &[CredentialKey],

@@ -5,17 +5,19 @@ use dancu_proto::registry::{
     AnnulFact, AnnulledKind, Doubt, EndCause, ErrorReason, Fact, FactKind, HouseholdReturn, WriteKind,
 };
 
-use super::{annulment, death, family, household, resolve_merges};
-use crate::command::drafts::Drafts;
-use crate::command::{Step, Stop, View, nationality};
+use super::{annulment, death, family, household};
+use crate::command::events::nationality;
+use crate::command::transaction::drafts::Drafts;
+use crate::command::transaction::history::resolve_merges;
+use crate::command::view::{Step, Stop, View};
 use crate::facts;
 
 const EVENT: &str = "annul_fact";
-pub(super) const PERSON: &str = "annul_fact.person";
+pub(crate) const PERSON: &str = "annul_fact.person";
 const RELATIVE: &str = "annul_fact.relative";
 
 /// Records the annulment.
-pub(in crate::command) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulFact) -> Step<V> {
+pub(crate) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulFact) -> Step<V> {
     let uid = people.find(annul.person.as_ref(), PERSON, PERSON)?;
     let relative =
         annul.relative.as_ref().map(|key| people.find(Some(key), RELATIVE, RELATIVE)).transpose()?;
@@ -87,7 +89,7 @@ fn select<V: View>(
 }
 
 /// Marks a fact of a drafted person as annulled.
-pub(super) fn mark<V: View>(people: &mut Drafts<'_, V>, uid: u64, position: usize) {
+pub(crate) fn mark<V: View>(people: &mut Drafts<'_, V>, uid: u64, position: usize) {
     people.change_facts(uid, |all, source| all[position].annulled = Some(source.clone()));
 }
 
@@ -127,7 +129,7 @@ fn void_residence<V: View>(
 }
 
 /// Checks the household that a drafted person has got back, and which may have changed since they left it at `revision`.
-pub(super) fn enter_household<V: View>(
+pub(crate) fn enter_household<V: View>(
     people: &mut Drafts<'_, V>,
     uid: u64,
     revision: u64,

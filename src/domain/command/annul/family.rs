@@ -7,21 +7,22 @@ use dancu_proto::registry::{
 };
 
 use super::fact::PERSON;
-use super::{annulment, household, resolve_merges};
-use crate::command::drafts::Drafts;
-use crate::command::household::part;
-use crate::command::links::is_link;
-use crate::command::{Step, Stop, View, couple, is_stated_spouse, legacy};
+use super::{annulment, household, old_marriage};
+use crate::command::rules::couple;
+use crate::command::rules::couple::is_stated_spouse;
+use crate::command::rules::household::part;
+use crate::command::transaction::drafts::Drafts;
+use crate::command::transaction::history::resolve_merges;
+use crate::command::transaction::links::is_link;
+use crate::command::transaction::versions;
+use crate::command::view::{Step, Stop, View};
 use crate::facts;
 
 const ONE: &str = "annul_marriage.one";
 const OTHER: &str = "annul_marriage.other";
 
 /// Annuls the marriage of two people that was recorded last. It may have ended since.
-pub(in crate::command) fn annul_marriage<'a, V: View>(
-    people: &mut Drafts<'a, V>,
-    annul: &'a AnnulMarriage,
-) -> Step<V> {
+pub(crate) fn annul_marriage<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulMarriage) -> Step<V> {
     let one = people.name(annul.one.as_ref(), ONE, ONE)?;
     // The spouse's record may be out of use.
     let other = annul.other.as_ref().map(|key| people.find(Some(key), OTHER, OTHER)).transpose()?;
@@ -38,7 +39,7 @@ pub(in crate::command) fn annul_marriage<'a, V: View>(
     match last {
         Some((_, position)) if facts::is_valid(&all[position]) => void_marriage(people, one, position, OTHER),
         Some(_) => Ok(()),
-        None => legacy::annul_marriage::annul(people, annul),
+        None => old_marriage::annul(people, annul),
     }
 }
 
@@ -57,7 +58,7 @@ fn holders<V: View>(
 }
 
 /// Annuls a marriage of a drafted person.
-pub(super) fn void_marriage<V: View>(
+pub(crate) fn void_marriage<V: View>(
     people: &mut Drafts<'_, V>,
     uid: u64,
     position: usize,
@@ -75,7 +76,7 @@ pub(super) fn void_marriage<V: View>(
         // Only the history knows the status from before a marriage that precedes the facts.
         if facts::revision(&all[position]) == 0
             && facts::last(&people.facts(uid), FactKind::Marriage).is_none()
-            && let Some(wedding) = legacy::history::wedding(people.view, uid, all[position].other_uid)?
+            && let Some(wedding) = versions::wedding(people.view, uid, all[position].other_uid)?
         {
             people.edit(uid).set_marital_status(wedding.before);
             revision = revision.max(wedding.revision);
@@ -122,7 +123,7 @@ fn revoke_certificates<V: View>(people: &mut Drafts<'_, V>, uid: u64, all: &[Fac
 }
 
 /// Annuls the divorce that ended a marriage of a drafted person.
-pub(super) fn annul_divorce<V: View>(people: &mut Drafts<'_, V>, uid: u64, position: usize) -> Step<V> {
+pub(crate) fn annul_divorce<V: View>(people: &mut Drafts<'_, V>, uid: u64, position: usize) -> Step<V> {
     let is_divorce = |end: &FactEnd| end.cause() == EndCause::Divorce;
     let Some(divorce) = people.facts(uid).swap_remove(position).ends.into_iter().rfind(is_divorce) else {
         return Stop::rejected(ErrorReason::EventConflict, PERSON, api::ANNUL_DIVORCE_NOT_RECORDED);
@@ -148,7 +149,7 @@ pub(super) fn annul_divorce<V: View>(people: &mut Drafts<'_, V>, uid: u64, posit
 }
 
 /// Annuls a parentage of a drafted person. The parent whom it replaced is restored.
-pub(super) fn void_parentage<V: View>(people: &mut Drafts<'_, V>, uid: u64, position: usize) -> Step<V> {
+pub(crate) fn void_parentage<V: View>(people: &mut Drafts<'_, V>, uid: u64, position: usize) -> Step<V> {
     for (uid, position) in holders(people, uid, position, PERSON)? {
         let before = people.facts(uid);
         people.change_facts(uid, |all, source| void(all, position, source));

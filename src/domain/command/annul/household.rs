@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use dancu_messages::api;
 use dancu_proto::registry::{ErrorReason, Fact, FactKind, FactUndo, HouseholdReturn, HouseholdRole, Person};
 
-use super::super::drafts::Drafts;
-use super::super::household::{PreviousHead, members, update_roles};
-use super::super::{Step, Stop, View};
-use super::history;
-use crate::consistency::{self, Facts};
-use crate::facts;
+use crate::command::rules::household::{PreviousHead, members, update_roles};
+use crate::command::transaction::drafts::Drafts;
+use crate::command::transaction::history;
+use crate::command::view::{Step, Stop, View};
+use crate::consistency::Facts;
+use crate::{consistency, facts};
 
 /// Returns a drafted person to the household from which the mistaken event at `revision` removed them. `before` is the record
 /// just before that revision, and `event` is the annulment's field name in the request.
-pub(in crate::command) fn rejoin<V: View>(
+pub(crate) fn rejoin<V: View>(
     people: &mut Drafts<'_, V>,
     uid: u64,
     (before, revision): (&Person, u64),
@@ -89,7 +89,7 @@ fn role_before<V: View>(
 }
 
 /// Restores the roles in a household that the write at `revision` changed, unless they have changed again.
-pub(super) fn restore_roles<V: View>(
+pub(crate) fn restore_roles<V: View>(
     people: &mut Drafts<'_, V>,
     file: &str,
     revision: u64,
@@ -105,7 +105,7 @@ pub(super) fn restore_roles<V: View>(
 }
 
 /// [`restore_roles`] for one drafted person, who may have died.
-pub(super) fn restore_role<V: View>(people: &mut Drafts<'_, V>, uid: u64, revision: u64) {
+pub(crate) fn restore_role<V: View>(people: &mut Drafts<'_, V>, uid: u64, revision: u64) {
     people.change_facts(uid, |all, source| {
         if let Some((home, role)) = role_changed_at(all, revision) {
             facts::correct(&mut all[home], source, |home| home.household_role = role);

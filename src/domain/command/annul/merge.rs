@@ -13,13 +13,14 @@ use dancu_proto::registry::{
     RelationKind, Standing,
 };
 
-use super::super::aliases::leads_to;
-use super::super::drafts::Drafts;
-use super::super::household::part;
-use super::super::links::{date_marriage, has_link, is_link, is_single, link, relation, relink, unlink};
-use super::super::{Alias, Step, Stop, View, uid_of};
-use super::{annulment, history, household};
-use crate::command::legacy;
+use super::{annulment, household};
+use crate::command::rules::household::part;
+use crate::command::transaction::drafts::Drafts;
+use crate::command::transaction::links::{
+    date_marriage, has_link, is_link, is_single, link, relation, relink, unlink,
+};
+use crate::command::transaction::{history, versions};
+use crate::command::view::{Alias, Step, Stop, View, leads_to, uid_of};
 use crate::facts;
 
 const DUPLICATE: &str = "annul_merge.duplicate";
@@ -37,12 +38,12 @@ struct MergedPair<'a> {
 }
 
 /// Records the annulment.
-pub(in super::super) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &AnnulMerge) -> Step<V> {
+pub(crate) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &AnnulMerge) -> Step<V> {
     let duplicate = find_duplicate(people, annul.duplicate.as_ref())?;
     let (survivor, merged_at) = (people.get(duplicate).merged_into, people.get(duplicate).record_revision);
     if survivor == 0 {
         let came_back = |before: &Person, after: &Person| before.merged_into != 0 && after.merged_into == 0;
-        if legacy::history::change(people.view, duplicate, came_back)?.is_some() {
+        if versions::change(people.view, duplicate, came_back)?.is_some() {
             return Ok(());
         }
         let detail = api::ANNUL_MERGE_NOT_RECORDED;
@@ -107,7 +108,7 @@ fn find_duplicate<V: View>(people: &mut Drafts<'_, V>, key: Option<&PersonKey>) 
 }
 
 /// Whether `key` leads to the drafted `survivor` only through a merge, so that an annulment would give it to the duplicate again.
-pub(in super::super) fn is_key_of_duplicate<V: View>(
+pub(crate) fn is_key_of_duplicate<V: View>(
     people: &Drafts<'_, V>,
     key: &PersonKey,
     survivor: u64,
@@ -220,8 +221,7 @@ fn marital_status<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> 
     if relation(people.get(two.duplicate), RelationKind::Spouse).is_none() {
         people.edit(two.duplicate).set_marital_status(MaritalStatus::DivorcedOrWidowed);
     }
-    let has_married =
-        legacy::history::wedding(people.view, two.survivor, spouse)?.is_some_and(|it| it.followed);
+    let has_married = versions::wedding(people.view, two.survivor, spouse)?.is_some_and(|it| it.followed);
     let survivor = people.edit(two.survivor);
     let is_married = relation(survivor, RelationKind::Spouse).is_some_and(is_link);
     if !is_married && !has_married {

@@ -21,38 +21,31 @@
 mod death;
 mod fact;
 mod family;
-pub(super) mod history;
-pub(super) mod household;
+pub(crate) mod household;
 mod merge;
 mod number;
+pub(crate) mod old_death;
+pub(crate) mod old_marriage;
 #[cfg(test)]
 mod random;
 #[cfg(test)]
-pub(super) mod tests;
+pub(crate) mod tests;
 
 use std::borrow::Cow;
 
-pub(super) use self::death::{annul as death, reinstate};
-pub(super) use self::fact::annul as fact;
-pub(super) use self::family::annul_marriage as marriage;
-pub(super) use self::history::resolve_merges;
-pub(super) use self::merge::{annul as merge, is_key_of_duplicate};
-pub(super) use self::number::revive;
-use dancu_proto::registry::event::Event as Life;
+pub(crate) use self::death::{annul as death, reinstate};
+pub(crate) use self::fact::annul as fact;
+pub(crate) use self::family::annul_marriage as marriage;
+pub(crate) use self::merge::{annul as merge, is_key_of_duplicate};
+pub(crate) use self::number::revive;
+use crate::level::is_annulment;
 use dancu_proto::registry::write::Write as Kind;
-use dancu_proto::registry::{AnnulledKind, Annulment, Grounds, Write};
+use dancu_proto::registry::{AnnulledKind, Annulment, Grounds};
 use dancu_proto::store::Command;
-
-/// Whether a write annuls an event or revives an id. Builds of the first release do not know these writes.
-pub fn is_annulment(write: &Write) -> bool {
-    use Life::{AnnulDeath, AnnulMarriage, AnnulMerge, RevivePersonalId};
-    let Some(Kind::Event(event)) = &write.write else { return false };
-    matches!(event.event, Some(AnnulDeath(_) | AnnulMarriage(_) | AnnulMerge(_) | RevivePersonalId(_)))
-}
 
 /// Returns the command as the oldest build in this cluster version would decode it. In version 0, an annulment decodes as an
 /// event without a kind. All members must produce the same reply, so newer builds must decide on the same input.
-pub(super) fn as_decoded_by_oldest_build(command: &Command, level: u32) -> Cow<'_, Command> {
+pub(crate) fn as_decoded_by_oldest_build(command: &Command, level: u32) -> Cow<'_, Command> {
     if level > 0 || !command.writes().iter().any(is_annulment) {
         return Cow::Borrowed(command);
     }
@@ -66,6 +59,6 @@ pub(super) fn as_decoded_by_oldest_build(command: &Command, level: u32) -> Cow<'
 }
 
 /// The annulment note for the versions that an annulment creates.
-pub(super) fn annulment(kind: AnnulledKind, revision: u64, grounds: Option<&Grounds>) -> Option<Annulment> {
+pub(crate) fn annulment(kind: AnnulledKind, revision: u64, grounds: Option<&Grounds>) -> Option<Annulment> {
     Some(Annulment { kind: kind.into(), revision, grounds: grounds.cloned() })
 }

@@ -5,16 +5,16 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{AnnulledKind, ErrorReason, RevivePersonalId};
 
-use super::super::drafts::Drafts;
-use super::super::{Step, Stop, View};
 use super::annulment;
-use crate::command::legacy::history;
+use crate::command::transaction::drafts::Drafts;
+use crate::command::transaction::versions;
+use crate::command::view::{Step, Stop, View};
 use crate::identifier;
 
 const NUMBER: &str = "revive_personal_id.personal_id";
 
 /// Records the revival. No one else can hold the number, because a cancelled id is never assigned to another person.
-pub(in super::super) fn revive<V: View>(people: &mut Drafts<'_, V>, revive: &RevivePersonalId) -> Step<V> {
+pub(crate) fn revive<V: View>(people: &mut Drafts<'_, V>, revive: &RevivePersonalId) -> Step<V> {
     let number = &revive.personal_id;
     let key = Key::PersonalId(number.clone()).into();
     let uid = people.name(Some(&key), NUMBER, "person")?;
@@ -31,7 +31,7 @@ pub(in super::super) fn revive<V: View>(people: &mut Drafts<'_, V>, revive: &Rev
         let detail = api::REVIVE_RECORD_MISMATCH;
         reject(ErrorReason::EventConflict, NUMBER, detail)
     })?;
-    let ended = history::change(people.view, uid, |before, after| {
+    let ended = versions::change(people.view, uid, |before, after| {
         before.personal_id == *number && after.personal_id != *number
     })?;
     let revision = ended.map_or(0, |ended| ended.revision);

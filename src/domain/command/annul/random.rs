@@ -18,11 +18,11 @@ use dancu_proto::store::PersonRow;
 use dancu_testkit::events::Events;
 use dancu_testkit::seeds::seed;
 
-use super::super::event_tests::event;
-use super::super::model::Register;
-use super::super::random_events::{NOW_MS, check, outcome};
-use super::history::resolve_merges;
 use super::tests::{grounds, run_confirmed};
+use crate::command::tests::life_events::event;
+use crate::command::tests::model::Register;
+use crate::command::tests::random_events::{NOW_MS, check, outcome};
+use crate::command::transaction::history::resolve_merges;
 use crate::level::HIGHEST;
 
 const EVENTS: usize = 1_500;

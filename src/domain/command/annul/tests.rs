@@ -19,19 +19,19 @@ use dancu_proto::store::command::Op;
 use dancu_testkit::events::Events;
 use dancu_testkit::fixtures::{address, context, plain_person};
 
-use super::super::event_tests::{TODAY, event, key, merge, of, register, run, run_as};
-use super::super::model::Register;
-use super::super::tests::{applied, patch, record, refused};
-use super::super::{decide, reply};
+use crate::command::tests::life_events::{TODAY, event, key, merge, of, register, run, run_as};
+use crate::command::tests::model::Register;
+use crate::command::tests::{applied, patch, record, refused};
+use crate::command::{decide, reply};
 use crate::date::tests::date;
 use crate::level::HIGHEST;
 
-pub(in crate::command) fn grounds() -> Option<Grounds> {
+pub(crate) fn grounds() -> Option<Grounds> {
     Some(Grounds { reason: "another person".into(), legal_basis: "12/2026".into() })
 }
 
 /// Runs a write with all plausibility warnings confirmed.
-pub(in crate::command) fn run_confirmed(r: &mut Register, write: Kind) -> WriteOutcome {
+pub(crate) fn run_confirmed(r: &mut Register, write: Kind) -> WriteOutcome {
     run_as(r, RequestContext { confirmed: Events::confirmed(), ..context() }, write)
 }
 

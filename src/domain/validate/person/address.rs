@@ -26,7 +26,7 @@ pub(super) fn residences(person: &Person, prefix: &str) -> Checked {
     }
 }
 
-/// Validates the date of the last permanent move. `command::checks` compares it with the birth date and with today.
+/// Validates the date of the last permanent move. `command::rules::checks` compares it with the birth date and with today.
 pub(super) fn residence_since(person: &Person, prefix: &str, level: u32) -> Checked {
     let Some(since) = &person.permanent_residence_since else { return Ok(()) };
     let field = at(prefix, RESIDENCE_SINCE);

@@ -11,7 +11,7 @@
 //!
 //! Some rows of the table apply only once an operator has *restricted* the cluster, because they change where clients may connect.
 //! A learner consults the same table before it forwards a request, and refers its client to the voters. The daily shares of a
-//! restricted node are replicated, and are therefore in `domain::command::shares`.
+//! restricted node are replicated, and are therefore in `domain::command::admin::shares`.
 //!
 //! # Deliberately absent
 //!

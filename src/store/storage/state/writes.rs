@@ -1,6 +1,6 @@
 //! The audit records of applied writes, as rows of the replicated state.
 //!
-//! The log entry of a write also writes its audit record (see `domain::command::trail`) into the `meta` table, under the next
+//! The log entry of a write also writes its audit record (see `domain::command::writes::trail`) into the `meta` table, under the next
 //! position. The records are therefore in every snapshot and backup, and survive whatever the writes survive. A row holds exactly
 //! the bytes that the Merkle tree of the write log hashes. Central nodes copy the rows into that log (see `audit::writes`).
 //!

@@ -1,0 +1,54 @@
+//! Corrects a person's name, gender or birth date, and replaces the personal id if necessary.
+
+use dancu_messages::api;
+use dancu_proto::error::reject;
+use dancu_proto::registry::{Correction, ErrorReason, Gender, Person};
+
+use crate::command::records::numbers;
+use crate::command::rules::aliases;
+use crate::command::transaction::drafts::Drafts;
+use crate::command::view::{Step, Stop, View};
+use crate::identifier;
+
+/// Records a correction. The active id is cancelled if it contradicts the corrected record (decree 70/2024/ND-CP article 11).
+/// Otherwise it is kept, for example if the gender changes from or to unknown.
+pub(crate) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correction) -> Step<V> {
+    let c = correction;
+    let uid = people.name(c.person.as_ref(), "correction.person", "correction")?;
+    let person = people.edit(uid);
+    if let Some(name) = &c.birth_name {
+        person.birth_name = Some(name.clone());
+    }
+    if c.gender() != Gender::Unspecified {
+        person.gender = c.gender;
+    }
+    person.birth_date = c.birth_date.or(person.birth_date);
+    match (contradicts(person), &c.new_personal_id, c.personal_id.as_str()) {
+        (true, Some(new), _) => numbers::generate(people, uid, new, "correction.new_personal_id"),
+        (true, None, "") => {
+            let detail = api::CORRECTION_PERSONAL_ID_REQUIRED;
+            Stop::rejected(ErrorReason::EventConflict, "correction.new_personal_id", detail)
+        }
+        (true, None, number) => {
+            let before = person.clone();
+            number.clone_into(&mut person.personal_id);
+            Ok(aliases::keep_cancelled_ids(&before, person).map_err(|mut rejection| {
+                "correction.personal_id".clone_into(&mut rejection.field);
+                rejection
+            })?)
+        }
+        (false, None, "") => Ok(()),
+        (false, new, _) => {
+            let field = if new.is_some() { "correction.new_personal_id" } else { "correction.personal_id" };
+            let detail = api::CORRECTION_PERSONAL_ID_NOT_DUE;
+            Err(reject(ErrorReason::EventConflict, field, detail).into())
+        }
+    }
+}
+
+/// Whether the active id contradicts the record.
+fn contradicts(person: &Person) -> bool {
+    let born = person.birth_date.unwrap_or_default();
+    !person.personal_id.is_empty()
+        && identifier::check_structure(&person.personal_id, &born, person.gender()).is_err()
+}

@@ -1,0 +1,110 @@
+//! Replaces a whole record, or only the fields that an update mask lists.
+
+use dancu_messages::api;
+use dancu_proto::error::reject;
+use dancu_proto::registry::{
+    ErrorReason, Fact, FactKind, MaritalStatus, PatchPerson, Person, Rejection, UpdatePerson, WriteKind,
+};
+use dancu_proto::store::PersonRow;
+
+use crate::command::rules::{aliases, couple, protected_fields};
+use crate::command::transaction::drafts::Drafts;
+use crate::command::view::{Step, Stop, View};
+use crate::consistency::is_same_home;
+use crate::fields::RESIDENCE_SINCE;
+use crate::{facts, patch};
+
+/// Replaces a whole record.
+pub(crate) fn update<V: View>(people: &mut Drafts<'_, V>, update: &UpdatePerson) -> Step<V> {
+    let uid = people.name(update.key.as_ref(), "key", "person")?;
+    expect_revision(people.get(uid), update.expected_record_revision)?;
+    let before = people.row(uid);
+    let record = people.edit(uid);
+    *record = update.person.clone().unwrap_or_default();
+    settle_move_date(before.as_deref(), record);
+    keep(before.as_deref(), record)?;
+    follow_up(people, uid)
+}
+
+/// Replaces the fields that the mask names.
+pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) -> Step<V> {
+    let uid = people.name(patch.key.as_ref(), "key", "person")?;
+    expect_revision(people.get(uid), patch.expected_record_revision)?;
+    let before = people.row(uid);
+    let record = people.edit(uid);
+    let paths = patch.update_mask.as_ref().map_or(&[][..], |mask| &mask.paths);
+    patch::apply(record, patch.person.as_ref().unwrap_or(&Person::default()), paths);
+    if !paths.iter().any(|path| path == RESIDENCE_SINCE) {
+        settle_move_date(before.as_deref(), record);
+    }
+    keep(before.as_deref(), record)?;
+    follow_up(people, uid)
+}
+
+/// Applies the consequences of a replaced value: a person whose permanent residence is removed leaves the household, and a corrected
+/// date of death also dates the end of the spouse's marriage. Rejects a value that denies a recorded event.
+fn follow_up<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V> {
+    let Some(row) = people.row(uid).filter(|_| people.has_current_rules()) else { return Ok(()) };
+    let (Some(before), after) = (&row.person, people.edit(uid)) else { return Ok(()) };
+    let is_by = |it: &Fact, write| it.recorded.as_ref().is_some_and(|by| by.write() == write);
+    let has_married =
+        facts::valid(&row.facts, FactKind::Marriage).any(|(_, it)| is_by(it, WriteKind::Marriage));
+    if has_married
+        && before.marital_status != after.marital_status
+        && after.marital_status() == MaritalStatus::NeverMarried
+    {
+        return Stop::rejected(
+            ErrorReason::EventConflict,
+            "person.marital_status",
+            api::RECORD_CONTRADICTS_EVENT,
+        );
+    }
+    let nationality = facts::last(&row.facts, FactKind::Nationality).map(|it| &row.facts[it]);
+    if before.nationalities != after.nationalities
+        && nationality.is_some_and(|it| is_by(it, WriteKind::NationalityChange))
+    {
+        return Stop::rejected(
+            ErrorReason::EventConflict,
+            "person.nationalities",
+            api::RECORD_CONTRADICTS_EVENT,
+        );
+    }
+    let is_homeless = before.permanent_residence.is_some() && after.permanent_residence.is_none();
+    if is_homeless && before.residence_file_no == after.residence_file_no {
+        (after.residence_file_no, after.household_role) = Default::default();
+    }
+    if before.is_dead() && after.is_dead() && before.physical_status != after.physical_status {
+        couple::settle(people, uid, "person.physical_status")?;
+    }
+    Ok(())
+}
+
+/// Keeps the date of the last move while the home stays the same, and drops it when the home changes without a new date. A client
+/// that does not know the field either omits it or sends it back unchanged.
+fn settle_move_date(before: Option<&PersonRow>, after: &mut Person) {
+    let Some(before) = before.and_then(|row| row.person.as_ref()) else { return };
+    let Some(held) = before.permanent_residence_since else { return };
+    if after.permanent_residence_since.is_none_or(|sent| sent == held) {
+        let homes = before.permanent_residence.as_ref().zip(after.permanent_residence.as_ref());
+        let stays = homes.is_some_and(|(before, after)| is_same_home(before, after));
+        after.permanent_residence_since = stays.then_some(held);
+    }
+}
+
+/// Keeps the protected fields of a record that a caller replaces.
+fn keep(before: Option<&PersonRow>, after: &mut Person) -> Result<(), Rejection> {
+    let Some(before) = before.and_then(|row| row.person.as_ref()) else { return Ok(()) };
+    protected_fields::keep(before, after)?;
+    aliases::keep_cancelled_ids(before, after)
+}
+
+fn expect_revision(person: &Person, expected: u64) -> Result<(), Rejection> {
+    if expected == 0 || expected == person.record_revision {
+        return Ok(());
+    }
+    let detail = api::REVISION_OUTDATED;
+    Err(Rejection {
+        current_record_revision: person.record_revision,
+        ..reject(ErrorReason::RevisionConflict, "expected_record_revision", detail)
+    })
+}

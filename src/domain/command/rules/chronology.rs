@@ -1,0 +1,161 @@
+//! Checks that a person's permanent residences and death are in a possible order, whichever kind of write sets their dates.
+//!
+//! A contradiction raises the plausibility warning `EVENT_DATE` instead of a rejection, because the stored date may be the wrong
+//! one: a move without a date counts from the day on which it was recorded.
+
+use dancu_proto::registry::{
+    Doubt, EndCause, Fact, FactEnd, FactKind, FactSource, PartialDate, Person, PersonField, RelationKind,
+    WriteKind,
+};
+
+use crate::command::transaction::drafts::{Draft, Drafts};
+use crate::command::transaction::links::{has_link, is_link, relation};
+use crate::command::view::{Step, View};
+use crate::date::{surely_before, years_after};
+use crate::facts;
+
+/// Whether a write dates a death before a marriage or the last move, or the last move before the previous one. New records are not
+/// checked.
+pub(crate) fn is_broken<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, bool> {
+    let after = &draft.after;
+    let Some(before) = draft.before().filter(|_| people.has_current_rules()) else { return Ok(false) };
+    let is_redated = before.permanent_residence_since != after.permanent_residence_since;
+    if !is_redated && before.physical_status == after.physical_status {
+        return Ok(false);
+    }
+    let all = people.facts(after.uid);
+    // The event checks that itself.
+    if people.kind != WriteKind::Death
+        && before.physical_status != after.physical_status
+        && let Some(died) = facts::last(&all, FactKind::Death).and_then(|death| all[death].since)
+        && has_married_after(&all, &died)
+        && people.may_warn(&[PersonField::MaritalStatus, PersonField::PhysicalStatus])
+    {
+        return Ok(true);
+    }
+    let mut homes = facts::valid(&all, FactKind::PermanentResidence).map(|(_, home)| home).rev();
+    let (Some(present), previous) = (homes.next(), homes.next()) else { return Ok(false) };
+    let precedes =
+        |one: &Fact, other: &Fact| one.since.is_some_and(|since| facts::begins_after(other, &since));
+    let has_died_before =
+        facts::last(&all, FactKind::Death).is_some_and(|death| precedes(&all[death], present));
+    Ok((has_died_before && people.may_warn(&[PersonField::PermanentResidence, PersonField::PhysicalStatus]))
+        || (is_redated
+            && previous.is_some_and(|previous| precedes(present, previous))
+            && people.may_warn(&[PersonField::PermanentResidence])))
+}
+
+/// The warning for an event that may come from an outdated list: it has been annulled or corrected, or the record has a newer value.
+pub(crate) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Option<Doubt> {
+    use WriteKind::{Death, Deregistration, Divorce, Marriage, Move, NationalityChange, Recognition};
+    let is_dated = matches!(
+        people.kind,
+        Death | Deregistration | Divorce | Marriage | Move | NationalityChange | Recognition
+    );
+    if !is_dated || !people.has_current_rules() {
+        return None;
+    }
+    let (all, source) = (people.facts(draft.after.uid), people.fact_source());
+    let is_new = |it: &Option<FactSource>| it.as_ref() == Some(&source);
+    let has_document = |it: &Option<FactSource>| {
+        it.as_ref().is_some_and(|it| {
+            !it.document.is_empty() && it.document.to_lowercase() == source.document.to_lowercase()
+        })
+    };
+    let is_outdated = |held: &Fact, on: Option<PartialDate>| {
+        on.is_some_and(|on| surely_before(&years_after(&on, 1), &facts::known_from(held)))
+    };
+    for fact in &all {
+        let divorce = fact.ends.iter().find(|end| end.cause() == EndCause::Divorce && is_new(&end.recorded));
+        let is_same_divorce = |old: &FactEnd| {
+            old.annulled.is_some()
+                && has_document(&old.recorded)
+                && divorce.is_some_and(|new| new.on == old.on)
+        };
+        let is_same_fact = |old: &Fact| {
+            old.annulled.is_some()
+                && has_document(&old.recorded)
+                && (old.kind, old.since, old.other_uid) == (fact.kind, fact.since, fact.other_uid)
+        };
+        if fact.ends.iter().any(is_same_divorce) || (is_new(&fact.recorded) && all.iter().any(is_same_fact)) {
+            return Some(Doubt::AnnulledBefore);
+        }
+        let was_corrected = |old: &Fact| {
+            (old.kind, old.number) == (fact.kind, fact.number)
+                && old.since != fact.since
+                && old.corrected.is_some()
+                && !has_document(&old.corrected)
+        };
+        // The original event would undo its correction.
+        if is_new(&fact.corrected)
+            && has_document(&fact.recorded)
+            && draft.row.iter().flat_map(|row| &row.facts).any(was_corrected)
+        {
+            return Some(Doubt::EventDate);
+        }
+        let is_stated = facts::revision(fact) == 0 && fact.since.is_none();
+        if is_stated
+            && divorce.is_some_and(|end| is_outdated(fact, end.on))
+            && people.may_warn(&[PersonField::MaritalStatus])
+        {
+            return Some(Doubt::OlderThanRecord);
+        }
+    }
+    let replaces_newer = |(kind, field)| {
+        let mut newest = facts::valid(&all, kind).map(|(_, fact)| fact).rev();
+        let (Some(new), Some(held)) = (newest.next(), newest.next()) else { return false };
+        let has_value = held.address.is_some() || !held.nationalities.is_empty();
+        is_new(&new.recorded)
+            && has_value
+            && held.since.is_none()
+            && is_outdated(held, new.since)
+            && people.may_warn(&[field])
+    };
+    let kinds = [
+        (FactKind::PermanentResidence, PersonField::PermanentResidence),
+        (FactKind::Nationality, PersonField::Nationalities),
+    ];
+    kinds.into_iter().any(replaces_newer).then_some(Doubt::OlderThanRecord)
+}
+
+/// Whether a person married or divorced after a day.
+pub(crate) fn has_married_after(all: &[Fact], on: &PartialDate) -> bool {
+    facts::valid(all, FactKind::Marriage).any(|(_, marriage)| {
+        let divorced = facts::end_of(all, marriage).filter(|end| end.cause == EndCause::Divorce);
+        facts::begins_after(marriage, on)
+            || divorced.and_then(|end| end.on).is_some_and(|day| surely_before(on, &day))
+    })
+}
+
+/// Whether something that happened on a day may have happened before the person's death, or the person is not dead.
+pub(crate) fn precedes_death(person: &Person, day: &PartialDate) -> bool {
+    let died = person.physical_status.and_then(|status| status.since);
+    !person.is_dead() || died.is_some_and(|died| !surely_before(&died, day))
+}
+
+/// Whether the records show that the person married, had a child or was issued a document after `on`. Cards continue to be
+/// issued until a death is reported, so a document counts only if it was issued more than a year later.
+pub(crate) fn has_activity_after<V: View>(
+    people: &Drafts<'_, V>,
+    uid: u64,
+    on: &PartialDate,
+) -> Step<V, bool> {
+    let person = people.get(uid);
+    let married = relation(person, RelationKind::Spouse).and_then(|spouse| spouse.since);
+    let next_year = years_after(on, 1);
+    let mut issued = person.credentials.iter().filter_map(|paper| paper.issued_on);
+    if married.is_some_and(|day| surely_before(on, &day)) || issued.any(|day| surely_before(&next_year, &day))
+    {
+        return Ok(true);
+    }
+    for link in person.relations.iter().filter(|it| is_link(it) && it.kind() == RelationKind::Child) {
+        let child = people.record(link.person_uid)?.unwrap_or_default();
+        // A father may die before the birth.
+        let is_mother = has_link(&child, RelationKind::Mother, uid);
+        let last = if is_mother { *on } else { next_year };
+        if child.birth_date.is_some_and(|born| surely_before(&last, &born)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

@@ -1,0 +1,100 @@
+//! The last stage of a write: checks the changed drafts (working copies of records) and turns them into the rows to write.
+//!
+//! The steps are, in order:
+//!
+//! 1. Validate each record on its own (`validate::person`).
+//! 2. Reject the write if it would overwrite a change that the sender has not seen (`lost_update.rs`).
+//! 3. Check consistency with the rest of the registry (`checks.rs`).
+//! 4. Raise plausibility warnings if the write looks like a mistake (`doubt.rs`).
+//! 5. Produce the rows to write: the changed records with their facts, and their changed index entries (`aliases.rs`).
+
+use std::collections::BTreeSet;
+
+use dancu_proto::registry::{Fact, FactSource, RequestContext, WriteKind, Written};
+use dancu_proto::store::PersonRow;
+
+use super::{aliases, checks, doubt, lost_update};
+use crate::command::transaction::context::Applied;
+use crate::command::transaction::drafts::{Draft, Drafts};
+use crate::command::view::{Effect, Step, View};
+use crate::{facts, validate};
+
+/// Checks the changed drafts and turns them into effects.
+pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
+    let drafted: BTreeSet<u64> = people.drafts.keys().copied().collect();
+    let kept = people.get(people.first).record_revision;
+    if people.has_current_rules() {
+        people.drafts.values_mut().for_each(|draft| draft.keep_order_of_relations());
+    }
+    let force_version = &people.force_version;
+    people.drafts.retain(|uid, draft| {
+        force_version.contains(uid) || draft.facts.is_some() || draft.before() != Some(&draft.after)
+    });
+    for draft in people.drafts.values_mut() {
+        if let Some(source) = people.source
+            && !draft.after.provenance.contains(source)
+        {
+            // Drop the oldest source, which the history still has. This limit must not prevent recording a death.
+            if draft.after.provenance.len() >= validate::PROVENANCES {
+                draft.after.provenance.remove(0);
+            }
+            draft.after.provenance.push(source.clone());
+        }
+        validate::person_after(draft.before(), &draft.after, &draft.path, people.stamp.counters.level)?;
+    }
+    lost_update::check(&people)?;
+    checks::all(&people)?;
+    let (changed, revision) = (!people.drafts.is_empty(), people.stamp.revision);
+    let record_revision = if people.drafts.contains_key(&people.first) { revision } else { kept };
+    let mut effects = Vec::new();
+    let mut numbers = Vec::new();
+    for draft in people.drafts.values() {
+        numbers.extend(aliases::effects(&people, draft)?);
+    }
+    let unusual = doubt::check(&people)?.into_iter().map(i32::from).collect();
+    let licence = &people.stamp.origin.licence;
+    let is_near =
+        |draft: &Draft| draft.before().into_iter().chain([&draft.after]).any(|it| licence.covers(it));
+    let others = people.drafts.iter().filter(|(uid, draft)| **uid != people.first && is_near(draft));
+    let others = others.map(|(uid, _)| *uid).collect();
+    let created = people.drafts.values().any(|draft| draft.row.is_none());
+    let source =
+        (people.has_current_rules() && people.kind != WriteKind::Create).then(|| people.fact_source());
+    for mut draft in std::mem::take(&mut people.drafts).into_values() {
+        let facts = source.as_ref().map(|source| facts_to_store(&mut draft, source)).unwrap_or_default();
+        let Draft { row: previous, mut after, .. } = *draft;
+        after.record_revision = revision;
+        // `seen_revision` and `interactive` describe the request, not the new version, so they are not stored.
+        let context = people.stamp.origin.context.clone();
+        let written_by = RequestContext { seen_revision: 0, interactive: false, ..context };
+        let row = PersonRow {
+            person: Some(after),
+            written_at_ms: people.stamp.counters.time_ms,
+            written_by: Some(written_by),
+            level: people.stamp.counters.level,
+            annuls: people.annuls.clone(),
+            facts,
+        };
+        effects.push(Effect::PutPerson { row: row.into(), previous });
+    }
+    effects.extend(numbers);
+    let written = Written {
+        person_uid: people.first,
+        record_revision,
+        changed,
+        new_personal_id: people.new_personal_id,
+        others,
+        unusual,
+    };
+    Ok(Applied { written, created, effects, drafted })
+}
+
+fn facts_to_store(draft: &mut Draft, source: &FactSource) -> Vec<Fact> {
+    let edited = draft.facts.take();
+    if let Some(previous) = draft.row.as_deref().zip(draft.before()) {
+        return facts::to_store(previous, edited, &draft.after, source);
+    }
+    let mut all = edited.unwrap_or_default();
+    facts::translate(&mut all, &draft.after, source);
+    all
+}

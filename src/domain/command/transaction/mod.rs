@@ -1,0 +1,8 @@
+//! The working state of one write: its context, its drafts, and the registry as its writer may see it.
+
+pub(super) mod context;
+pub(super) mod drafts;
+pub(super) mod history;
+pub(super) mod links;
+pub(super) mod veiled;
+pub(super) mod versions;

@@ -1,0 +1,163 @@
+//! The rows of change requests. [`Files::save`] is the only way to write a request, and derives all other rows from it: its queues,
+//! the marks on its person, and the count of its agency.
+
+use std::collections::BTreeSet;
+
+use dancu_proto::registry::{
+    ChangeRequest, ChangeRequestKind as Kind, ChangeRequestState as State, Person, RequestContext,
+};
+use dancu_proto::store::policy_row::Row;
+use dancu_proto::store::{Blank, ChangeRequestRow, OpenRequest, PersonRequestsRow, PolicyRow};
+use dancu_sha256::Sha256;
+
+use crate::command::view::{Effect, Overlay, Step, Stop, View};
+use crate::date::day_in_viet_nam;
+use crate::policy::PolicyKey;
+use crate::requests::{is_open, queue_of_proposals, queue_of_submitter, queues_of, submitter, uncorrected};
+
+/// The characters of an ID after the day: Crockford's base 32, which has no two that look alike.
+const ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
+/// How many of them an ID has.
+const ID_LETTERS: usize = 8;
+
+/// A request and what the registry keeps about it. Unlike in the row, the request is always present.
+pub(super) struct Filed {
+    pub request: ChangeRequest,
+    pub row: ChangeRequestRow,
+}
+
+/// The stored requests, including the effects so far.
+pub(super) struct Files<'a, V: View> {
+    pub view: Overlay<'a, V>,
+    pub effects: Vec<Effect>,
+}
+
+impl<'a, V: View> Files<'a, V> {
+    pub fn new(view: &'a V) -> Self {
+        Self { view: Overlay::new(view), effects: Vec::new() }
+    }
+
+    /// Adds effects, which later reads see.
+    pub fn apply(&mut self, effects: Vec<Effect>) {
+        self.view.apply(&effects);
+        self.effects.extend(effects);
+    }
+
+    fn row(&self, key: &PolicyKey) -> Step<V, Option<Row>> {
+        Ok(self.view.policy_row(key).map_err(Stop::View)?.and_then(|row| row.row))
+    }
+
+    /// Writes a row, or deletes it.
+    fn put(&mut self, key: PolicyKey, row: Option<Row>) {
+        self.apply(vec![Effect::PutPolicy { key, row: PolicyRow { row } }]);
+    }
+
+    pub fn get(&self, id: &str) -> Step<V, Option<Filed>> {
+        let Some(Row::ChangeRequest(mut row)) = self.row(&PolicyKey::ChangeRequest(id.to_owned()))? else {
+            return Ok(None);
+        };
+        Ok(row.request.take().map(|request| Filed { request, row: *row }))
+    }
+
+    fn marks(&self, uid: u64) -> Step<V, Vec<OpenRequest>> {
+        Ok(match self.row(&PolicyKey::RequestsOf(uid))? {
+            Some(Row::RequestsOf(row)) => row.requests,
+            _ => Vec::new(),
+        })
+    }
+
+    /// The open requests about a person.
+    pub fn about(&self, uid: u64) -> Step<V, Vec<Filed>> {
+        self.marks(uid)?.iter().filter_map(|open| self.get(&open.id).transpose()).collect()
+    }
+
+    /// The number of open requests that an agency has submitted.
+    pub fn open_count(&self, agency: &str) -> Step<V, u32> {
+        Ok(match self.row(&PolicyKey::OpenRequests(agency.to_owned()))? {
+            Some(Row::OpenRequests(count)) => count,
+            _ => 0,
+        })
+    }
+
+    /// The stored record that a uid leads to, after any merges. Empty for uid 0.
+    pub fn person(&self, mut uid: u64) -> Step<V, Person> {
+        loop {
+            let row = self.view.person(uid).map_err(Stop::View)?;
+            match row.and_then(|row| row.person.clone()).unwrap_or_default() {
+                Person { merged_into: survivor @ 1.., .. } => uid = survivor,
+                person => return Ok(person),
+            }
+        }
+    }
+
+    /// An unused ID for a request that this call opens.
+    pub fn new_id(&self, context: &RequestContext, time_ms: u64) -> Step<V, String> {
+        let day = day_in_viet_nam(time_ms);
+        let seed = format!("{time_ms} {} {}", context.agency_id, context.request_id);
+        let mut hash = Sha256::new().chain_update(seed).finalize();
+        loop {
+            let letters = hash[..ID_LETTERS].iter().map(|byte| char::from(ALPHABET[usize::from(byte % 32)]));
+            let id = format!("{:04}{:02}{:02}-{}", day.year, day.month, day.day, letters.collect::<String>());
+            if self.get(&id)?.is_none() {
+                return Ok(id);
+            }
+            hash = Sha256::new().chain_update(hash).finalize();
+        }
+    }
+
+    /// Stores a new or changed request.
+    pub fn save(&mut self, Filed { mut request, mut row }: Filed) -> Step<V, ChangeRequest> {
+        let was_open = self.get(&request.id)?.is_some_and(|before| is_open(&before.request));
+        if request.state() != State::AwaitingApproval {
+            (request.write, request.confirmed) = (None, Vec::new());
+        }
+        if let Some(agency) = submitter(&request).filter(|_| was_open != is_open(&request)) {
+            let count = self.open_count(agency)?.saturating_add_signed(if was_open { -1 } else { 1 });
+            self.put(PolicyKey::OpenRequests(agency.to_owned()), Some(Row::OpenRequests(count)));
+        }
+        let (before, after) = (BTreeSet::from_iter(row.queues), self.queues(&request)?);
+        for queue in before.symmetric_difference(&after) {
+            let key = PolicyKey::Queued { queue: queue.clone(), id: request.id.clone() };
+            self.put(key, after.contains(queue).then_some(Row::Queued(Blank {})));
+        }
+        self.mark(&request)?;
+        (row.queues, row.request) = (after.into_iter().collect(), Some(request.clone()));
+        self.put(PolicyKey::ChangeRequest(request.id.clone()), Some(Row::ChangeRequest(row.into())));
+        Ok(request)
+    }
+
+    fn queues(&self, request: &ChangeRequest) -> Step<V, BTreeSet<String>> {
+        let mut queues = BTreeSet::from_iter(submitter(request).map(queue_of_submitter));
+        if is_open(request) {
+            queues.extend(queues_of(&self.person(request.person_uid)?).into_iter().map(str::to_owned));
+            queues.extend(
+                submitter(request).filter(|_| request.kind() == Kind::Proposal).map(queue_of_proposals),
+            );
+        }
+        Ok(queues)
+    }
+
+    /// Updates the list of the open requests about the request's person.
+    fn mark(&mut self, request: &ChangeRequest) -> Step<V> {
+        if request.person_uid == 0 {
+            return Ok(());
+        }
+        let mut requests = self.marks(request.person_uid)?;
+        requests.retain(|open| open.id != request.id);
+        if is_open(request) {
+            let is_accepted = request.state() != State::Reported;
+            let under_review = uncorrected(request).filter(|_| is_accepted).map(i32::from).collect();
+            requests.push(OpenRequest { id: request.id.clone(), under_review });
+        }
+        let row = (!requests.is_empty()).then_some(Row::RequestsOf(PersonRequestsRow { requests }));
+        self.put(PolicyKey::RequestsOf(request.person_uid), row);
+        Ok(())
+    }
+
+    /// Moves a request from its person to another record.
+    pub fn reassign(&mut self, mut filed: Filed, uid: u64) -> Step<V> {
+        self.mark(&ChangeRequest { state: State::Withdrawn.into(), ..filed.request.clone() })?;
+        filed.request.person_uid = uid;
+        self.save(filed).map(drop)
+    }
+}

@@ -1,0 +1,118 @@
+//! What an ordinary write does to change requests. Open requests follow their person to a new home, or to the survivor of a merge.
+//! A move that its writer cannot complete is referred to an agency that can. The writer's reply depends on neither.
+
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Op;
+use dancu_proto::registry::{
+    ChangeRequestAction as Action, ChangeRequestKind as Kind, ChangeRequestState as State, Event, Move,
+    Mover, Person, ResidenceKind, Write,
+};
+
+use super::files::Files;
+use super::{Actor, people_of};
+use crate::command::transaction::context::{Applied, WriteContext};
+use crate::command::view::{Effect, Step, View};
+use crate::date::day_in_viet_nam;
+use crate::level::has_current_rules;
+use crate::protection::Veil;
+use crate::units;
+
+/// Adds the effects on requests to those of a write. `view` is the stored state before the write.
+pub(in crate::command) fn follow<V: View>(
+    view: &V,
+    stamp: &WriteContext<'_>,
+    write: &Write,
+    applied: &mut Applied,
+) -> Step<V> {
+    let change = move_of(write).filter(|_| stamp.origin.licence.is_of_provinces());
+    if !has_current_rules(stamp.counters.level)
+        || (change.is_none() && relocated(&applied.effects).next().is_none())
+    {
+        return Ok(());
+    }
+    let mut files = Files::new(view);
+    let mut referrals = Vec::new();
+    if let Some((event, change)) = change {
+        for (mover, uid) in change.movers.iter().zip(people_of(view, stamp, write)?) {
+            let before = files.person(uid)?;
+            referrals.extend(
+                referral(stamp, change, &before)
+                    .map(|kind| (kind, uid, alone(stamp, event, change, mover, uid))),
+            );
+        }
+    }
+    files.view.apply(&applied.effects);
+    for person in relocated(&applied.effects) {
+        for filed in files.about(person.uid)? {
+            files.reassign(filed, if person.merged_into == 0 { person.uid } else { person.merged_into })?;
+        }
+    }
+    for (kind, uid, write) in referrals {
+        refer(&mut files, &Actor::of(view, stamp), kind, uid, write)?;
+    }
+    applied.effects.append(&mut files.effects);
+    Ok(())
+}
+
+/// The new records of the people who have moved to another unit, or have been merged.
+fn relocated(effects: &[Effect]) -> impl Iterator<Item = &Person> {
+    effects.iter().filter_map(|effect| {
+        let Effect::PutPerson { row, previous } = effect else { return None };
+        let (after, before) = row.person.as_ref().zip(previous.as_ref()?.person.as_ref())?;
+        (units::has_moved(before, after) || after.merged_into != before.merged_into).then_some(after)
+    })
+}
+
+pub(super) fn move_of(write: &Write) -> Option<(&Event, &Move)> {
+    let Some(Op::Event(event)) = &write.write else { return None };
+    let Some(Life::Move(change)) = &event.event else { return None };
+    Some((event, change))
+}
+
+/// The kind of request that a local writer's move needs, if any. `before` is the mover's stored record.
+fn referral(stamp: &WriteContext<'_>, change: &Move, before: &Person) -> Option<Kind> {
+    let licence = stamp.origin.licence;
+    let veil = Veil::of(before, &day_in_viet_nam(stamp.counters.time_ms));
+    if veil.hides_whereabouts() && !licence.sees_protected() {
+        return Some(Kind::ProtectedMove);
+    }
+    // Agencies that are limited to provinces predate requests, and nobody may be reviewing theirs.
+    let is_unconfirmed = change.kind() != ResidenceKind::Permanent && !licence.covers(before);
+    (is_unconfirmed && licence.is_of_communes()).then_some(Kind::Stay)
+}
+
+/// A move of several people, reduced to one of them. A permanent move keeps its date, however late it is approved.
+fn alone(stamp: &WriteContext<'_>, event: &Event, change: &Move, mover: &Mover, uid: u64) -> Write {
+    let movers = vec![Mover { person: Some(Key::PersonUid(uid).into()), ..mover.clone() }];
+    let today = (change.kind() == ResidenceKind::Permanent).then(|| day_in_viet_nam(stamp.counters.time_ms));
+    let change = Move { movers, since: change.since.or(today), ..change.clone() };
+    Write { write: Some(Op::Event(Event { event: Some(Life::Move(change)), ..event.clone() }.into())) }
+}
+
+/// Opens a request for a move. It replaces the agency's earlier one for the same kind of residence, which bounds their number.
+fn refer<V: View>(
+    files: &mut Files<'_, V>,
+    actor: &Actor<'_>,
+    kind: Kind,
+    uid: u64,
+    write: Write,
+) -> Step<V> {
+    let residence = |write: &Write| move_of(write).map(|(_, change)| change.kind);
+    for mut earlier in files.about(uid)? {
+        let request = &earlier.request;
+        let is_theirs = request.steps.first().is_some_and(|step| step.agency_id == actor.context.agency_id);
+        if request.kind() == kind
+            && is_theirs
+            && request.write.as_ref().and_then(residence) == residence(&write)
+        {
+            actor.step(&mut earlier, Action::Withdraw, "", State::Withdrawn);
+            files.save(earlier)?;
+        }
+    }
+    let mut filed = actor.open(files, kind, vec![uid])?;
+    actor.propose(&mut filed, write, "");
+    // The write that is referred may have changed the record itself.
+    filed.row.proposed_at_revision = files.person(uid)?.record_revision;
+    files.save(filed).map(drop)
+}

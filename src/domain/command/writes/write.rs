@@ -1,0 +1,88 @@
+//! Evaluates one write: computes the rows that it changes, or rejects it, without storing anything. Each kind of write, such as
+//! a creation, a merge or a life event, is passed to the module that implements it.
+
+use dancu_messages::api;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{ErrorReason, Event, Person, Write};
+
+use super::{requests, trail};
+use crate::command::events::{adoption, birth, correction, death, divorce, marriage, nationality, residence};
+use crate::command::records::{create, credential, eid, merge, numbers, protection, replace, status};
+use crate::command::rules::finish;
+use crate::command::transaction::context::{Applied, WriteContext};
+use crate::command::transaction::drafts::Drafts;
+use crate::command::transaction::veiled::Veiled;
+use crate::command::view::{Step, Stop, View};
+use crate::command::{annul, replay};
+use crate::validate;
+
+/// Decides one write. A rejection is returned as `Stop::Rejected`.
+pub(crate) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
+    let mut applied = decide_veiled(view, stamp, write)?;
+    requests::follow(view, stamp, write, &mut applied)?;
+    Ok(applied)
+}
+
+fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
+    let view = Veiled::new(view, stamp.origin.licence, stamp.counters);
+    let mut people = Drafts::new(&view, stamp);
+    people.sees_warnings = stamp.origin.licence.may_know_why(write);
+    people.kind = trail::kind_of_write(write);
+    match validate::frame(write, stamp.counters.level)? {
+        Kind::Create(c) => create::create(&mut people, c)?,
+        Kind::Update(u) => replace::update(&mut people, u)?,
+        Kind::Patch(p) => replace::patch(&mut people, p)?,
+        Kind::Event(e) => event(&mut people, e)?,
+        Kind::SetStatus(s) => status::set(&mut people, s)?,
+        Kind::Merge(m) => merge::merge(&mut people, m)?,
+        Kind::AssignPersonalId(a) => numbers::assign(&mut people, a)?,
+        Kind::CancelPersonalId(c) => numbers::cancel(&mut people, c)?,
+        Kind::Credential(c) => credential::change(&mut people, c)?,
+        Kind::Eid(e) => eid::change(&mut people, e)?,
+        Kind::SetProtection(s) => protection::set(&mut people, s)?,
+    }
+    let source = view.has_met_protection().then(|| people.fact_source());
+    view.settle(finish::finish(people)?, &source.unwrap_or_default()).map_err(Stop::View)
+}
+
+/// Decides on adding a person for an unrestricted writer, like a `CreatePerson` that accepts existing people.
+pub(crate) fn add<V: View>(view: &V, stamp: &WriteContext<'_>, person: Person) -> Step<V, Applied> {
+    let mut people = Drafts::new(view, stamp);
+    validate::new_record(Some(&person), "person")?;
+    create::add(&mut people, person, true)?;
+    finish::finish(people)
+}
+
+fn event<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Event) -> Step<V> {
+    people.source = event.source.as_ref();
+    let is_legacy = !people.has_current_rules();
+    match &event.event {
+        Some(Life::Death(d)) if is_legacy => replay::death(people, d),
+        Some(Life::Marriage(m)) if is_legacy => replay::marriage(people, m),
+        Some(Life::Divorce(d)) if is_legacy => replay::divorce(people, d),
+        Some(Life::AnnulDeath(a)) if is_legacy => annul::old_death::annul(people, a),
+        Some(Life::AnnulMarriage(a)) if is_legacy => annul::old_marriage::annul(people, a),
+        Some(Life::Birth(b)) => birth::birth(people, b),
+        Some(Life::Death(d)) => death::death(people, d),
+        Some(Life::Marriage(m)) => marriage::marriage(people, m),
+        Some(Life::Divorce(d)) => divorce::divorce(people, d),
+        Some(Life::Move(m)) => {
+            // A person who moves into the writer's province is still registered in another one, so the lookup must find them.
+            people.from_anywhere =
+                m.to.as_ref().is_some_and(|to| people.stamp.origin.licence.covers_address(to));
+            if is_legacy { replay::change_residence(people, m) } else { residence::change(people, m) }
+        }
+        Some(Life::Correction(c)) => correction::correct(people, c),
+        Some(Life::Adoption(a)) => adoption::adopt(people, a),
+        Some(Life::AnnulDeath(a)) => annul::death(people, a),
+        Some(Life::AnnulMarriage(a)) => annul::marriage(people, a),
+        Some(Life::AnnulMerge(a)) => annul::merge(people, a),
+        Some(Life::RevivePersonalId(r)) => annul::revive(people, r),
+        Some(Life::AnnulFact(a)) => annul::fact(people, a),
+        Some(Life::Recognition(r)) => birth::recognize(people, r),
+        Some(Life::NationalityChange(n)) => nationality::change(people, n),
+        Some(Life::Deregistration(d)) => residence::deregister(people, d),
+        None => Stop::rejected(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED),
+    }
+}
