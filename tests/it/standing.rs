@@ -282,7 +282,7 @@ fn clerk_is_told_about_missing_nationalities_and_probable_duplicates() {
     let (list, mapping) =
         (sample.write("people.csv", table), sample.write("mapping.toml", "lost_zeros = true\n"));
     let shown = registrar.shows(0, &["import", "--mapping", &mapping, &list]);
-    assert!(shown.contains("no nationality for 1 people"), "{shown}");
+    assert!(shown.contains("no nationality for 1 person"), "{shown}");
     registrar.ends(1, &["verify", "001190000005", "--nationality", "VN"]);
     registrar.does(&["person", "patch", "001190000005", r#"{"nationalities": ["XXA"]}"#]);
     registrar.does(&["verify", "001190000005", "--nationality", "không quốc tịch"]);

@@ -2,8 +2,20 @@
 
 backup-trail = audit trail
 backup-trail-absent = none. This backup holds no audit logs: an earlier release wrote it, auditing is off, or the first upload has not finished
-backup-trail-summary = { $records } records in { $logs } logs, as of { $time }
-backup-trail-summary-undated = { $records } records in { $logs } logs
+backup-trail-summary = { $records } { $records ->
+        [1] record
+       *[other] records
+    } in { $logs } { $logs ->
+        [1] log
+       *[other] logs
+    }, as of { $time }
+backup-trail-summary-undated = { $records } { $records ->
+        [1] record
+       *[other] records
+    } in { $logs } { $logs ->
+        [1] log
+       *[other] logs
+    }
 backup-trail-old = no audit records after { $time } were archived. `dancu cluster status` says why
 backup-trail-never-compared = no central node has confirmed how far the audit trail is archived. `dancu cluster status` says why
 backup-trail-lacks = the audit trail lacks { $gap }. While the cluster runs, the node that writes the backup uploads them

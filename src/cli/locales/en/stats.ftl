@@ -6,7 +6,10 @@ stats-before-first-record = published statistics are those of { $date }, when th
 stats-empty-on-date = no group had 10 people on { $date }; agencies with the permission for statistics can use --exact
 stats-empty = no group had 10 people at that time; agencies with the permission for statistics can use --exact
 stats-source = { $kind } · revision { $revision } · by { $node }
-stats-progress = counting: { $records } records read
+stats-progress = counting: { $records } { $records ->
+        [1] record
+       *[other] records
+    } read
 
 ## Invalid options
 
@@ -27,7 +30,10 @@ stats-month-not-over = { $month } is not over: events of a month are published a
 
 stats-consistent = no contradiction between records
 stats-inconsistent = there are contradictions between records
-stats-checked = { $verdict } · { $records } records read at revision { $revision }
+stats-checked = { $verdict } · { $records } { $records ->
+        [1] record
+       *[other] records
+    } read at revision { $revision }
 stats-finding-certain = contradiction
 stats-finding-possible = to look at
 stats-column-kind = kind

@@ -20,7 +20,10 @@ compare-column-ignored = (not compared)
 compare-guess-warning = A wrong value counts as a failed verification attempt of your agency about this person.
 compare-start = Compare with the registry
 compare-other-list = Choose another list
-compare-progress = { $count } people are compared.
+compare-progress = { $count } { $count ->
+        [1] person is
+       *[other] people are
+    } compared.
 compare-retrying = The registry does not respond. The console retries automatically, and nothing is lost.
 compare-progress-label = Part of the list that was read
 compare-refresh = Show the progress

@@ -30,7 +30,10 @@ population-incomplete = Some statistics are missing: { $cause }
 population-counting = The nodes are counting, and the page shows each figure as soon as it is there.
 population-records-read = Records read so far: { $count }
 population-exact-today = These are today's exact counts. Published ones begin with the first day of the next month.
-population-total-today = The registry has { $count } people today. Published statistics begin with the first day of the next month.
+population-total-today = The registry has { $count } { $count ->
+        [1] person
+       *[other] people
+    } today. Published statistics begin with the first day of the next month.
 # $day is the message population-first-day.
 population-nothing-published = On { $day } no group had 10 people, so nothing is published of that day.
 population-exact-hint = Agencies with the permission for statistics get exact counts for any day:

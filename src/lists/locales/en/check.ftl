@@ -6,8 +6,14 @@ help-check-output = The copy with the verdicts: .xlsx, .csv or .ndjson [default:
 
 ## Progress and failures
 
-check-progress = { $people } people
-check-resumable = { $people } people are checked: the same command continues
+check-progress = { $people } { $people ->
+        [1] person
+       *[other] people
+    }
+check-resumable = { $people } { $people ->
+        [1] person is
+       *[other] people are
+    } checked: the same command continues
 check-not-a-file = { $file }: the list is read twice: save it as a file
 check-output-is-list = --output is the list itself: specify another file
 check-output-format = { $file }: specify a file that ends with .xlsm, .xlsx, .csv or .ndjson

@@ -1,6 +1,9 @@
 ## Gaps in a search. $detail is one of the two messages that follow
 
-audit-gap = of node { $node } only the first { $count } records were searched: { $detail }
+audit-gap = of node { $node } only the first { $count } { $count ->
+        [1] record was
+       *[other] records were
+    } searched: { $detail }
 audit-gap-unreachable = it was not reached
 audit-gap-stale = it was last reached at { $time }, so any later accesses are missing
 audit-gap-known = it had { $count } at { $time }

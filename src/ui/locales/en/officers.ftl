@@ -7,4 +7,7 @@ policy-label-calls-need = calls need
 policy-needs-officer = an officer's own certificate
 policy-needs-case = a case number
 policy-label-officer-limit = one officer may read
-policy-people-per-day = { $count } people a day
+policy-people-per-day = { $count } { $count ->
+        [1] person
+       *[other] people
+    } a day

@@ -8,8 +8,14 @@ status-task-backup = it is writing a base backup: { $percent } % of { $size }
 status-task-snapshot = it is building a snapshot: { $percent } % of { $size }
 status-task-projection = it is loading people into memory: { $percent } % of { $size }
 status-task-statistics = it is counting people for statistics: { $percent } % of { $size }
-status-audit-backlog = an audit backlog of { $count } records exists only on this node, the oldest for { $seconds } s
-status-audit-backlog-known = an audit backlog of at least { $count } records has not been copied from this node
+status-audit-backlog = an audit backlog of { $count } { $count ->
+        [1] record
+       *[other] records
+    } exists only on this node, the oldest for { $seconds } s
+status-audit-backlog-known = an audit backlog of at least { $count } { $count ->
+        [1] record
+       *[other] records
+    } has not been copied from this node
 status-encrypting = it is encrypting its files: { $percent } % of { $size }
 status-rotating = it is rewriting its files with a new data key: { $percent } % of { $size }
 status-retiring-keys = its files are encrypted, and it is rewriting the values that still need old data keys
