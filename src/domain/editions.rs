@@ -10,13 +10,20 @@
 //! | 1 | Ethnicity codes follow the official list of 2008 instead of that of 1979. A person keeps their ethnicity, but its code may change. |
 //! | 4 | An empty list of nationalities means that none is recorded. It used to mean VN, so an earlier record with an empty list gets VN. |
 
+use std::sync::Arc;
+
+use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
-use dancu_proto::registry::{Person, PersonField, RelatedPerson, ResidenceKind, Write};
+use dancu_proto::registry::{
+    ErrorReason, FactKind, Person, PersonField, Rejection, RelatedPerson, ResidenceKind, Write, WriteKind,
+};
 use dancu_proto::store::PersonRow;
 
+use crate::facts::{self, stays};
 use crate::fields::{Fields, RESIDENCE_SINCE};
-use crate::level::VERSION_4;
+use crate::level::{VERSION_4, VERSION_6};
 use crate::matching::{VIETNAMESE, ethnicity_of_1979, is_without_country};
 
 /// The values that the translation of one record replaces.
@@ -60,6 +67,45 @@ pub fn translated(mut row: PersonRow, level: u32, fields: Fields) -> PersonRow {
         row.person = row.person.map(|person| translation.apply(person));
     }
     row
+}
+
+/// Whether the rows of a cluster version can tell which facts a merge has brought, as its annulment must.
+pub(crate) fn stores_merges(level: u32) -> bool {
+    level >= VERSION_6
+}
+
+/// Removes from a new row what its cluster version cannot store. The rules are the same without it, but know less.
+///
+/// # Errors
+/// `CLUSTER_STATE` if a stay has left the record to make room, because release 0.5.0 would take it for removed.
+pub(crate) fn fit(row: &mut Arc<PersonRow>) -> Result<(), Rejection> {
+    if row.level >= VERSION_6 {
+        return Ok(());
+    }
+    let row = Arc::make_mut(row);
+    let Some(person) = row.person.as_mut() else { return Ok(()) };
+    let is_archived = |it| {
+        stays::is_archived(&row.facts, it)
+            && stays::period(&row.facts, it).is_some_and(|it| !person.temporary_residences.contains(&it))
+    };
+    if facts::valid(&row.facts, FactKind::TemporaryResidence).any(|(_, it)| is_archived(it)) {
+        return Err(reject(ErrorReason::ClusterState, "", api::STAYS_NEED_CLUSTER_VERSION));
+    }
+    // That release would copy any other date to the last fact.
+    let home = facts::last(&row.facts, FactKind::PermanentResidence).map(|it| &row.facts[it]);
+    if let Some(home) = home.filter(|it| it.address.is_some() && it.address == person.permanent_residence) {
+        person.permanent_residence_since = home.since;
+    }
+    row.opened_at_ms = 0;
+    for fact in &mut row.facts {
+        let Some(undo) = &mut fact.undo else { continue };
+        undo.superseded.clear();
+        // In version 5, a merge records the links that it moves as new facts.
+        if let (revision @ 1.., Some(source)) = (std::mem::take(&mut undo.merged_at), &mut fact.recorded) {
+            (source.revision, source.write) = (revision, WriteKind::Merge.into());
+        }
+    }
+    Ok(())
 }
 
 /// Whether a write contains a value that cluster version 4 introduced: the date of a permanent move, a nationality code that

@@ -50,6 +50,7 @@
 //! | | There are change requests. A policy can require approval, and can be limited to officers with certain roles. |
 //! | 6 | The audit record of a write names the node that received it. Changes of policies, consents and members have such records. |
 //! | | Nodes that do not vote can be restricted to their assignments. A removed node's receipt keys can be withdrawn. |
+//! | | A merge unites facts. An event can name the fact that it corrects, date an adoption, or report an unregistered spouse's death. |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
@@ -68,7 +69,7 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, Credential, CredentialType, Event, Operation, PersonKey, Rejection, Write,
+    AccessPolicy, Adoption, Agency, Credential, CredentialType, Event, Operation, PersonKey, Rejection, Write,
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::put_policy_item::Item;
@@ -239,6 +240,7 @@ fn of_write(write: &Write) -> u32 {
         needed_if(is_annulment(write), 1),
         needed_if(needs_version_4(write), VERSION_4),
         needed_if(is_new_event, FACTS),
+        needed_if(matches!(&write.write, Some(Kind::Event(event)) if needs_version_6(event)), VERSION_6),
     ];
     keys.chain(credentials_in(write).iter().map(of_credential)).chain(rest).max().unwrap_or_default()
 }
@@ -251,10 +253,18 @@ pub fn is_annulment(write: &Write) -> bool {
     matches!(event.event, Some(AnnulDeath(_) | AnnulMarriage(_) | AnnulMerge(_) | RevivePersonalId(_)))
 }
 
-/// Whether an event is of a kind that [`FACTS`] introduced.
+/// Whether an event is of a kind that needs facts.
 pub(crate) fn needs_facts(event: &Event) -> bool {
-    use Life::{AnnulFact, Deregistration, NationalityChange, Recognition};
-    matches!(event.event, Some(AnnulFact(_) | Recognition(_) | NationalityChange(_) | Deregistration(_)))
+    use Life::{AnnulFact, Deregistration, NationalityChange, Recognition, SpouseDeath};
+    matches!(
+        event.event,
+        Some(AnnulFact(_) | Recognition(_) | NationalityChange(_) | Deregistration(_) | SpouseDeath(_))
+    )
+}
+
+fn needs_version_6(event: &Event) -> bool {
+    event.corrects != 0
+        || matches!(event.event, Some(Life::SpouseDeath(_) | Life::Adoption(Adoption { on: Some(_), .. })))
 }
 
 /// The credentials whose content a write carries.
@@ -374,7 +384,7 @@ mod tests {
 
     #[test]
     fn command_needs_the_version_of_its_newest_feature() {
-        let annul = Event { event: Some(Life::AnnulDeath(AnnulDeath::default())), source: None };
+        let annul = Event { event: Some(Life::AnnulDeath(AnnulDeath::default())), ..Event::default() };
         let annul = Write { write: Some(Kind::Event(annul.into())) };
         let needed = |op| needed(&Command { op: Some(op), ..Command::default() });
         assert_eq!(needed(Op::Write(Write::default())), 0);
@@ -434,7 +444,7 @@ mod tests {
         use CredentialType::{IdentityCertificate, MedicalTest, Passport};
         let of_op = |op| needed(&Command { op: Some(op), ..Command::default() });
         let write = |kind| Op::Write(Write { write: Some(kind) });
-        let event = |life| write(Kind::Event(Event { event: Some(life), source: None }.into()));
+        let event = |life| write(Kind::Event(Event { event: Some(life), ..Event::default() }.into()));
         let create =
             |person| write(Kind::Create(CreatePerson { person: Some(person), accept_existing: true }.into()));
         let put = |policy| Op::PutPolicy(PutPolicyItem { item: Some(Item::Policy(policy)) });

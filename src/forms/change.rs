@@ -55,7 +55,8 @@ impl Change {
             normalise(event);
             if event.event.is_none() {
                 let kinds = Event::MESSAGE.fields.iter().map(|field| field.name);
-                let kinds: Vec<_> = kinds.filter(|name| *name != "source").collect();
+                let kinds: Vec<_> =
+                    kinds.filter(|name| !["source", "parties", "corrects"].contains(name)).collect();
                 return Err(Failure::Input(localize(m::ChangeNoKind { kinds: kinds.join(", ") })));
             }
         }

@@ -8,7 +8,7 @@ use super::change::Change;
 use super::groups::layout;
 use super::kind::{Kind, Part, Rule, Values};
 use super::kinds::KINDS;
-use super::values::{COMMUNE, Input};
+use super::values::{COMMUNE, Input, PARTY, TYPED};
 use crate::m;
 
 /// A field of a form.
@@ -47,6 +47,8 @@ pub struct Stated<'a> {
     pub row: usize,
     /// The parsed value.
     pub value: Value,
+    /// For a person, the name and birth date that came with the number.
+    pub party: Option<Value>,
     /// The field's path in the event.
     path: &'static str,
 }
@@ -57,6 +59,10 @@ impl Stated<'_> {
         let date = self.value.as_str().filter(|_| self.field.input == Input::Date);
         if let Some(date) = date.and_then(|text| text.parse().ok()) {
             return words::date(date);
+        }
+        if let Some(party) = &self.party {
+            let [name, number] = ["name", "personal_id"].map(|it| party[it].as_str().unwrap_or_default());
+            return format!("{name} ({number})");
         }
         if let Some(commune) = self.value.get(COMMUNE) {
             return words::line("birth_registration_place", commune);
@@ -108,8 +114,9 @@ impl Form {
     /// Parses the entries, in their order, and skips those that are empty or invalid.
     pub fn stated(&self, entries: &[(String, String)]) -> Vec<Stated<'_>> {
         let stated = |(part, row, text): Entry<'_>| {
-            let value = (part.value.read)(text).ok()?;
-            Some(Stated { field: self.field(part.name)?, row, value, path: part.path })
+            let mut value = (part.value.read)(text).ok()?;
+            let [party, _] = [PARTY, TYPED].map(|name| value.as_object_mut()?.remove(name));
+            Some(Stated { field: self.field(part.name)?, row, value, party, path: part.path })
         };
         self.filled(entries).into_iter().filter_map(stated).collect()
     }
@@ -258,7 +265,7 @@ impl Field {
 fn invalid_value_message(part: &Part, why: &Message) -> String {
     let text = match part.value.input {
         Input::Date => m::FORM_INVALID_DATE,
-        Input::Person => m::FORM_INVALID_PERSON,
+        Input::Person if *why != m::VALUE_INVALID_PARTY.into() => m::FORM_INVALID_PERSON,
         _ if !(part.value.words)().is_empty() => m::FORM_INVALID_CHOICE,
         _ => return for_forms(why),
     };

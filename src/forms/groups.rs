@@ -7,7 +7,6 @@ use crate::m;
 /// A group's legend and the names of its fields.
 type Layout = (Text, &'static [&'static str]);
 
-const SOURCE: Layout = (m::GROUP_SOURCE, &["document"]);
 const GROUNDS: Layout = (m::GROUP_GROUNDS, &["reason", "decision"]);
 const PERSON: Layout = (m::GROUP_PERSON, &["id"]);
 const COUPLE: Layout = (m::GROUP_COUPLE, &["one", "other"]);
@@ -22,19 +21,22 @@ pub fn layout(kind: &str) -> &'static [Layout] {
             (m::GROUP_INHERITED, &["nationality", "home", "ethnicity", "origin"]),
             (m::GROUP_REGISTRATION, &["place", "document"]),
         ],
-        "death" => &[PERSON, (m::GROUP_REGISTRATION, &["on", "missing", "document"])],
+        "death" => &[PERSON, (m::GROUP_REGISTRATION, &["on", "missing", "document", "fact"])],
         "marriage" => &[
-            (m::GROUP_COUPLE, &["one", "other", "unregistered"]),
-            (m::GROUP_REGISTRATION, &["on", "document"]),
+            (m::GROUP_COUPLE, &["one", "other", "unregistered", "nationality"]),
+            (m::GROUP_REGISTRATION, &["on", "document", "fact"]),
         ],
-        "divorce" => &[COUPLE, (m::GROUP_REGISTRATION, &["on", "document"])],
-        "adoption" => {
-            &[(m::GROUP_CHILD, &["child", "name"]), (m::GROUP_PARENTS, &["mother", "father"]), SOURCE]
-        }
+        "widow" => &[PERSON, (m::GROUP_REGISTRATION, &["on", "document", "fact"])],
+        "divorce" => &[COUPLE, (m::GROUP_REGISTRATION, &["on", "document", "fact"])],
+        "adoption" => &[
+            (m::GROUP_CHILD, &["child", "name"]),
+            (m::GROUP_PARENTS, &["mother", "father"]),
+            (m::GROUP_SOURCE, &["since", "document"]),
+        ],
         "move" => &[
             (m::GROUP_MOVERS, &["id", "role"]),
             (m::GROUP_RESIDENCE, &["to", "kind", "since", "until", "household"]),
-            SOURCE,
+            (m::GROUP_SOURCE, &["document", "fact"]),
         ],
         "correct" => &[
             PERSON,
@@ -50,8 +52,8 @@ pub fn layout(kind: &str) -> &'static [Layout] {
             (m::GROUP_PARENTS, &["mother", "father"]),
             (m::GROUP_REGISTRATION, &["on", "document"]),
         ],
-        "nationality" => &[PERSON, (m::GROUP_REGISTRATION, &["nationality", "on", "document"])],
-        "deregister" => &[PERSON, (m::GROUP_REGISTRATION, &["on", "reason", "decision"])],
+        "nationality" => &[PERSON, (m::GROUP_REGISTRATION, &["nationality", "on", "document", "fact"])],
+        "deregister" => &[PERSON, (m::GROUP_REGISTRATION, &["on", "reason", "decision", "fact"])],
         "annul-marriage" | "annul-divorce" => &[COUPLE, GROUNDS],
         "annul-move" => &[(m::GROUP_PERSON, &["id", "temporary"]), GROUNDS, RETURN],
         "annul-parent" => &[(m::GROUP_CHILD, &["child"]), (m::GROUP_PARENTS, &["mother", "father"]), GROUNDS],

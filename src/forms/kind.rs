@@ -8,7 +8,7 @@ use dancu_ui::language::{Message, Text};
 use serde_json::{Value, json};
 
 use super::change::Change;
-use super::values::{As, COMMUNE};
+use super::values::{As, COMMUNE, PARTY, TYPED};
 use crate::m;
 
 /// The definition of one kind of life event or other change of records.
@@ -29,7 +29,7 @@ pub struct Kind {
 pub struct Part {
     /// The name of the option and of the field.
     pub name: &'static str,
-    /// Its JSON path within the event. The path `source` is special: the source document is a sibling of the event.
+    /// Its JSON path within the event. The paths `source` and `corrects` are siblings of the event instead.
     pub path: &'static str,
     /// The type and parser of its value.
     pub value: As,
@@ -105,18 +105,25 @@ impl Kind {
         if self.name == "marriage" && count("one") + count("other") + count("unregistered") != 2 {
             return Err(Conflict { part: "unregistered", message: m::CONFLICT_PARTNERS.into() });
         }
-        let mut change = json!({});
+        let (mut change, mut parties) = (json!({}), 0);
         for (place, (part, value)) in values.iter().enumerate() {
             let row = values[..place].iter().filter(|(other, _)| other.name == part.name).count();
             let path = match part.path {
-                "source" => "event.source".to_owned(),
+                "source" | "corrects" => format!("event.{}", part.path),
                 // If only one partner is given, the API expects that partner in `one`.
                 "other" if count("one") == 0 => format!("{}.one", self.place),
                 "relative" if part.name == "other" && count("one") == 0 => format!("{}.person", self.place),
                 path => format!("{}.{}", self.place, path.replace("[]", &format!("[{row}]"))),
             };
             let mut value = value.clone();
-            let commune = value.as_object_mut().and_then(|members| members.remove(COMMUNE));
+            let [commune, party, typed] =
+                [COMMUNE, PARTY, TYPED].map(|name| value.as_object_mut()?.remove(name));
+            if let Some(party) = party.filter(|_| self.place.starts_with("event.")) {
+                *FieldPath::new(&format!("event.parties[{parties}]")).slot(&mut change) = party;
+                parties += 1;
+            } else if typed.is_some() {
+                return Err(Conflict { part: part.name, message: m::CONFLICT_NUMBER_ONLY.into() });
+            }
             if let Some(commune) = commune.filter(|_| self.name == "birth") {
                 *FieldPath::new(&format!("{}.child.birth_registration_place", self.place))
                     .slot(&mut change) = commune;

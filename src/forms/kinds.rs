@@ -4,11 +4,12 @@
 use super::kind::Rule::{Free, Needed, Unless, Usual, With, Without};
 use super::kind::{Kind, hinted, part};
 use super::parts::{
-    CHILD, DECISION, FATHER, ID, MAN, MOTHER, NEW_ID, NEW_ROLE, ON, REASON, SOURCE, STAYS_OUT, WOMAN,
+    CHILD, CORRECTS, DECISION, FATHER, ID, MAN, MOTHER, NEW_ID, NEW_ROLE, ON, REASON, SOURCE, STAYS_OUT,
+    WOMAN, document,
 };
 use super::values::{
-    self, ADDRESS, DATE, DOCUMENT, EMAILS, ETHNICITY, FLAG, GENDER, NAME, NATIONALITY, NUMBER, OTHER, PERSON,
-    PHONES, PLACE, RESIDENCE, ROLE, STATED, text,
+    self, ADDRESS, DATE, EMAILS, ETHNICITY, FLAG, GENDER, NAME, NATIONALITY, NUMBER, OTHER, PERSON, PHONES,
+    PLACE, RESIDENCE, ROLE, STATED, text,
 };
 use crate::m;
 
@@ -67,13 +68,7 @@ pub const KINDS: &[Kind] = &[
                 (m::BIRTH_HOME_HELP, m::BIRTH_HOME_LABEL, m::BIRTH_HOME_HINT),
             ),
             NEW_ID,
-            hinted(
-                "document",
-                "source",
-                DOCUMENT,
-                Free,
-                (m::BIRTH_DOCUMENT_HELP, m::BIRTH_DOCUMENT_LABEL, m::BIRTH_DOCUMENT_HINT),
-            ),
+            document((m::BIRTH_DOCUMENT_HELP, m::BIRTH_DOCUMENT_LABEL, m::BIRTH_DOCUMENT_HINT)),
         ],
     },
     Kind {
@@ -85,13 +80,8 @@ pub const KINDS: &[Kind] = &[
             part("id", "person", PERSON, Needed, (m::DEATH_ID_HELP, m::DEATH_ID_LABEL)),
             part("on", "on", DATE, Free, (m::DEATH_ON_HELP, m::DEATH_ON_LABEL)),
             part("missing", "missing", FLAG, Free, (m::DEATH_MISSING_HELP, m::DEATH_MISSING_LABEL)),
-            hinted(
-                "document",
-                "source",
-                DOCUMENT,
-                Free,
-                (m::DEATH_DOCUMENT_HELP, m::DEATH_DOCUMENT_LABEL, m::DEATH_DOCUMENT_HINT),
-            ),
+            document((m::DEATH_DOCUMENT_HELP, m::DEATH_DOCUMENT_LABEL, m::DEATH_DOCUMENT_HINT)),
+            CORRECTS,
         ],
     },
     Kind {
@@ -121,14 +111,16 @@ pub const KINDS: &[Kind] = &[
                 Free,
                 (m::MARRIAGE_UNREGISTERED_HELP, m::MARRIAGE_UNREGISTERED_LABEL),
             ),
-            part("on", "on", DATE, Free, (m::MARRIAGE_ON_HELP, m::MARRIAGE_ON_LABEL)),
-            hinted(
-                "document",
-                "source",
-                DOCUMENT,
-                Free,
-                (m::MARRIAGE_DOCUMENT_HELP, m::MARRIAGE_DOCUMENT_LABEL, m::MARRIAGE_DOCUMENT_HINT),
+            part(
+                "nationality",
+                "unregistered.nationality",
+                values::COUNTRY,
+                With("unregistered", m::MARRIAGE_NATIONALITY_INCOMPLETE),
+                (m::MARRIAGE_NATIONALITY_HELP, m::MARRIAGE_NATIONALITY_LABEL),
             ),
+            part("on", "on", DATE, Free, (m::MARRIAGE_ON_HELP, m::MARRIAGE_ON_LABEL)),
+            document((m::MARRIAGE_DOCUMENT_HELP, m::MARRIAGE_DOCUMENT_LABEL, m::MARRIAGE_DOCUMENT_HINT)),
+            CORRECTS,
         ],
     },
     Kind {
@@ -140,14 +132,16 @@ pub const KINDS: &[Kind] = &[
             part("one", "one", PERSON, Unless(&["other"]), (m::DIVORCE_ONE_HELP, m::DIVORCE_ONE_LABEL)),
             part("other", "other", OTHER, Free, (m::DIVORCE_OTHER_HELP, m::DIVORCE_OTHER_LABEL)),
             part("on", "on", DATE, Needed, (m::DIVORCE_ON_HELP, m::DIVORCE_ON_LABEL)),
-            hinted(
-                "document",
-                "source",
-                DOCUMENT,
-                Free,
-                (m::DIVORCE_DOCUMENT_HELP, m::DIVORCE_DOCUMENT_LABEL, m::DIVORCE_DOCUMENT_HINT),
-            ),
+            document((m::DIVORCE_DOCUMENT_HELP, m::DIVORCE_DOCUMENT_LABEL, m::DIVORCE_DOCUMENT_HINT)),
+            CORRECTS,
         ],
+    },
+    Kind {
+        name: "widow",
+        about: m::WIDOW_TITLE,
+        place: "event.spouse_death",
+        any_of: &[],
+        parts: &[ID, ON, SOURCE, CORRECTS],
     },
     Kind {
         name: "adoption",
@@ -159,13 +153,8 @@ pub const KINDS: &[Kind] = &[
             part("mother", "mother", PERSON, Free, (m::ADOPTION_MOTHER_HELP, m::ADOPTION_MOTHER_LABEL)),
             part("father", "father", PERSON, Free, (m::ADOPTION_FATHER_HELP, m::ADOPTION_FATHER_LABEL)),
             part("name", "birth_name", NAME, Free, (m::ADOPTION_NAME_HELP, m::ADOPTION_NAME_LABEL)),
-            hinted(
-                "document",
-                "source",
-                DOCUMENT,
-                Free,
-                (m::ADOPTION_DOCUMENT_HELP, m::ADOPTION_DOCUMENT_LABEL, m::ADOPTION_DOCUMENT_HINT),
-            ),
+            part("since", "on", DATE, Free, (m::PART_ON_HELP, m::PART_ON_LABEL)),
+            document((m::ADOPTION_DOCUMENT_HELP, m::ADOPTION_DOCUMENT_LABEL, m::ADOPTION_DOCUMENT_HINT)),
         ],
     },
     Kind {
@@ -199,13 +188,8 @@ pub const KINDS: &[Kind] = &[
                 (m::MOVE_SINCE_HELP, m::MOVE_SINCE_LABEL, m::MOVE_SINCE_HINT),
             ),
             part("until", "until", DATE, Free, (m::MOVE_UNTIL_HELP, m::MOVE_UNTIL_LABEL)),
-            hinted(
-                "document",
-                "source",
-                DOCUMENT,
-                Free,
-                (m::MOVE_DOCUMENT_HELP, m::MOVE_DOCUMENT_LABEL, m::MOVE_DOCUMENT_HINT),
-            ),
+            document((m::MOVE_DOCUMENT_HELP, m::MOVE_DOCUMENT_LABEL, m::MOVE_DOCUMENT_HINT)),
+            CORRECTS,
         ],
     },
     Kind {
@@ -225,13 +209,7 @@ pub const KINDS: &[Kind] = &[
             part("gender", "gender", GENDER, Free, (m::CORRECT_GENDER_HELP, m::CORRECT_GENDER_LABEL)),
             part("born", "birth_date", DATE, Free, (m::CORRECT_BORN_HELP, m::CORRECT_BORN_LABEL)),
             NEW_ID,
-            hinted(
-                "document",
-                "source",
-                DOCUMENT,
-                Free,
-                (m::CORRECT_DOCUMENT_HELP, m::CORRECT_DOCUMENT_LABEL, m::CORRECT_DOCUMENT_HINT),
-            ),
+            document((m::CORRECT_DOCUMENT_HELP, m::CORRECT_DOCUMENT_LABEL, m::CORRECT_DOCUMENT_HINT)),
         ],
     },
     Kind {
@@ -263,6 +241,7 @@ pub const KINDS: &[Kind] = &[
             ),
             ON,
             SOURCE,
+            CORRECTS,
         ],
     },
     Kind {
@@ -287,6 +266,7 @@ pub const KINDS: &[Kind] = &[
                 Needed,
                 (m::DEREGISTER_DECISION_HELP, m::DEREGISTER_DECISION_LABEL),
             ),
+            CORRECTS,
         ],
     },
     Kind {

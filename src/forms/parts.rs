@@ -42,3 +42,15 @@ pub(super) const MOTHER: (Text, Text) = (m::PART_MOTHER_HELP, m::PART_MOTHER_LAB
 pub(super) const FATHER: (Text, Text) = (m::PART_FATHER_HELP, m::PART_FATHER_LABEL);
 pub(super) const MAN: (Text, Text) = (m::ANNUL_MARRIAGE_ONE_HELP, m::ANNUL_MARRIAGE_ONE_LABEL);
 pub(super) const WOMAN: (Text, Text) = (m::ANNUL_MARRIAGE_OTHER_HELP, m::ANNUL_MARRIAGE_OTHER_LABEL);
+pub(super) const CORRECTS: Part = hinted(
+    "fact",
+    "corrects",
+    values::ORDINAL,
+    Free,
+    (m::PART_FACT_HELP, m::PART_FACT_LABEL, m::PART_FACT_HINT),
+);
+
+/// The source document, with the help, label and hint of one kind of event.
+pub(super) const fn document(texts: (Text, Text, Text)) -> Part {
+    hinted("document", "source", DOCUMENT, Free, texts)
+}

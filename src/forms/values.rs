@@ -10,7 +10,7 @@ use dancu_domain::{card, units};
 use dancu_lists::import::{address, is_called, typed};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Address, FactKind, Gender, HouseholdRole, PersonKey, ResidenceKind, UnitEdition,
+    Address, Attribute, FactKind, Gender, HouseholdRole, Party, PersonKey, ResidenceKind, UnitEdition, claim,
 };
 use dancu_ui::json;
 use dancu_ui::language::{Message, localize};
@@ -96,6 +96,9 @@ pub const NATIONALITY: As = of(Input::Text, "NATIONALITY", |text| {
     }
     Ok(all.into())
 });
+/// One nationality.
+pub(crate) const COUNTRY: As =
+    of(Input::Text, "NATIONALITY", |text| Ok(typed("nationalities", text)?[0].clone()));
 /// The number of a document.
 pub const DOCUMENT: As = of(Input::Text, "DOCUMENT", |text| Ok(json!({ "document": text })));
 /// The code of a place of birth registration.
@@ -143,13 +146,33 @@ pub const ORDINAL: As = of(Input::Text, "NUMBER", |text| {
     text.parse::<NonZeroU32>().map(|number| json!(number)).map_err(|_| m::VALUE_INVALID_FACT_NUMBER.into())
 });
 
-/// Parses a person key, or the QR code of an identity card.
+/// The member of a [`PERSON`] that has the name and birth date which came with the number.
+pub(crate) const PARTY: &str = "party";
+/// The member of a [`PERSON`] that is present if they were typed.
+pub(crate) const TYPED: &str = "typed";
+
+/// Parses a person key, the QR code of an identity card, or a personal id, name and birth date with commas between them.
 fn person(text: &str) -> Result<Value, Message> {
     if card::looks_like_qr(text) {
         let card = card::parse(text, "").map_err(|rejection| rejection.message())?;
-        return Ok(json!(PersonKey::from(Key::PersonalId(card.personal_id))));
+        let mut party = Party { personal_id: card.personal_id, ..Party::default() };
+        for claim in card.claims {
+            match (claim.attribute(), claim.value) {
+                (Attribute::FullName, Some(claim::Value::Text(name))) => party.name = name,
+                (Attribute::BirthDate, Some(claim::Value::Date(born))) => party.birth_date = Some(born),
+                _ => {}
+            }
+        }
+        return Ok(json!({ "personal_id": party.personal_id, PARTY: party }));
     }
-    PersonKey::parse(text).map(|person| json!(person))
+    match text.split(',').map(str::trim).collect::<Vec<_>>()[..] {
+        [_] => PersonKey::parse(text).map(|person| json!(person)),
+        [number, name, born] => {
+            let party = json!({ "personal_id": (NUMBER.read)(number)?, "name": name, "birth_date": (DATE.read)(born)? });
+            Ok(json!({ "personal_id": party["personal_id"], PARTY: party, TYPED: true }))
+        }
+        _ => Err(m::VALUE_INVALID_PARTY.into()),
+    }
 }
 
 impl TypedValueParser for As {

@@ -165,6 +165,13 @@ pub fn doubt_message(doubt: Doubt) -> Option<Text> {
         Doubt::EarlierFact => api::DOUBT_EARLIER_FACT,
         Doubt::OlderThanRecord => api::DOUBT_OLDER_THAN_RECORD,
         Doubt::AnnulledBefore => api::DOUBT_ANNULLED_BEFORE,
+        Doubt::CorrectedBefore => api::DOUBT_CORRECTED_BEFORE,
+        Doubt::ActCorrected => api::DOUBT_ACT_CORRECTED,
+        Doubt::SimilarAct => api::DOUBT_SIMILAR_ACT,
+        Doubt::PartyRegistered => api::DOUBT_PARTY_REGISTERED,
+        Doubt::CitizenUnregistered => api::DOUBT_CITIZEN_UNREGISTERED,
+        Doubt::FormerAddress => api::DOUBT_FORMER_ADDRESS,
+        Doubt::EndsMarriage => api::DOUBT_ENDS_MARRIAGE,
         Doubt::Unspecified => return None,
     })
 }

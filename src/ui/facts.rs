@@ -59,11 +59,19 @@ pub(crate) fn changed_at(facts: &[Fact], revision: u64, names: &HashMap<u64, Str
     };
     let describe = |fact: &Fact| {
         let [since, until, name, value, end, _] = row(fact, names).cells;
-        let period = if until.is_empty() { since } else { format!("{since} – {until}") };
-        let parts = [value, period, end].into_iter().filter(|part| !part.is_empty() && part != "?");
-        format!("{name}: {}", parts.collect::<Vec<_>>().join(", "))
+        // The change of the record has the date of a death.
+        let period = if fact.kind() == FactKind::Death {
+            String::new()
+        } else if until.is_empty() {
+            since
+        } else {
+            format!("{since} – {until}")
+        };
+        let parts: Vec<_> =
+            [value, period, end].into_iter().filter(|part| !part.is_empty() && part != "?").collect();
+        (!parts.is_empty()).then(|| format!("{name}: {}", parts.join(", ")))
     };
-    facts.iter().filter(is_changed).map(describe).collect::<Vec<_>>().join("; ")
+    facts.iter().filter(is_changed).filter_map(describe).collect::<Vec<_>>().join("; ")
 }
 
 fn row(fact: &Fact, names: &HashMap<u64, String>) -> Row {
@@ -95,6 +103,7 @@ fn cause(cause: EndCause) -> Option<Text> {
         EndCause::Adoption => m::FACTS_END_ADOPTION,
         EndCause::Removed => m::FACTS_END_REMOVED,
         EndCause::Replaced => m::FACTS_END_REPLACED,
+        EndCause::Unconfirmed => m::FACTS_END_UNCONFIRMED,
         EndCause::Unspecified => return None,
     })
 }
@@ -136,6 +145,10 @@ fn sources(fact: &Fact) -> String {
     let mut all = vec![recorded];
     all.extend(fact.corrected.iter().map(|it| localize(m::FactsCorrected { source: source(it) })));
     for end in fact.ends.iter().filter(|end| end.cause() != EndCause::Term) {
+        if end.cause() == EndCause::Unconfirmed {
+            all.extend(end.annulled.iter().map(|it| localize(m::FactsConfirmed { source: source(it) })));
+            continue;
+        }
         let cause = cause(end.cause()).map_or("", tr);
         all.extend(end.recorded.iter().map(|it| format!("{cause}: {}", source(it))));
         all.extend(end.annulled.iter().map(|it| localize(m::FactsEndAnnulled { source: source(it) })));

@@ -226,8 +226,9 @@ async fn events(client: &Client, reached: &mut Reached) {
     use ErrorReason::{EventConflict, FieldInvalid, PersonInactive, PersonNotFound};
     let lan = create(client, citizen(20)).await.unwrap();
     let mai = create(client, citizen(21)).await.unwrap();
-    let commit =
-        async |event| client.commit_event(client.context(), Event { event: Some(event), source: None }).await;
+    let commit = async |event| {
+        client.commit_event(client.context(), Event { event: Some(event), ..Event::default() }).await
+    };
     let marriage = |one: &PersonKey, other: &PersonKey| {
         Life::Marriage(Marriage {
             one: Some(one.clone()),

@@ -125,8 +125,9 @@ async fn cluster_upgrade_from_the_second_release_continues_and_raises_the_cluste
         let on = Some(PartialDate { year, month: 5, day: 1 });
         let (one, other) = (Some(api::by_uid(one)), Some(api::by_uid(other)));
         let event = Some(Life::Marriage(Marriage { one, other, on, unregistered: None }));
-        client.commit_event(client.context(), Event { event, source: None }).await.unwrap()
+        client.commit_event(client.context(), Event { event, ..Event::default() }).await.unwrap()
     };
+    let endpoint = cluster.fleet.nodes[0].client_address();
     let mut people = Vec::new();
     for (gender, id) in [(Gender::Male, "001090240601"), (Gender::Female, "001190240602")] {
         let person = Person { personal_id: id.into(), gender: gender.into(), ..citizen(1) };
@@ -134,13 +135,9 @@ async fn cluster_upgrade_from_the_second_release_continues_and_raises_the_cluste
         let written = client.create(client.context(), create).await.unwrap().written;
         people.push(written.unwrap().person_uid);
     }
-    let endpoint = cluster.fleet.nodes[0].client_address();
     let mut feed = tax(&cluster).await;
-    let (code, out, err) = run(["cluster", "upgrade", "-e", &endpoint, "--now"]);
-    assert!(
-        code == 0 && out.contains(&format!("cluster version {}", dancu::domain::level::HIGHEST)),
-        "{out}{err}"
-    );
+    let (code, out, err) = run(["cluster", "upgrade", "-e", &endpoint, "--check"]);
+    assert_eq!(code, 0, "the first write has raised the version: {out}{err}");
 
     // What the old release recorded is unchanged, and new records have more detail.
     let spouse =
@@ -155,7 +152,7 @@ async fn cluster_upgrade_from_the_second_release_continues_and_raises_the_cluste
         kind: ResidenceKind::Permanent.into(),
         ..Move::default()
     };
-    let leaves = Event { event: Some(Life::Move(leaves)), source: None };
+    let leaves = Event { event: Some(Life::Move(leaves)), ..Event::default() };
     let written = client.commit_event(client.context(), leaves).await.unwrap().written.unwrap();
     assert_eq!(
         written.unusual().collect::<Vec<_>>(),
@@ -168,6 +165,21 @@ async fn cluster_upgrade_from_the_second_release_continues_and_raises_the_cluste
     });
     assert_eq!(moved.await.changed().collect::<Vec<_>>(), [PersonField::PermanentResidence]);
     cluster.assert_no_errors();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_upgrade_that_a_write_needs_names_the_node_that_blocks_it() {
+    let (_folder, data) = unpacked("data_folder_level_4");
+    let cluster = crate::data_format::serving(data).await;
+    let client = cluster.only(0);
+    bootstrap::license(&client, AGENCY).await.unwrap();
+    assert_eq!(run(["cluster", "upgrade", "--hold", "-e", &cluster.fleet.nodes[0].client_address()]).0, 0);
+    let create = CreatePerson { person: Some(citizen(1)), accept_existing: false };
+    let refused = client.create(client.context(), create).await.unwrap_err();
+    assert!(
+        refused.reason() == ErrorReason::ClusterState && refused.to_string().contains("central-1"),
+        "{refused}"
+    );
 }
 
 /// The tax office keeps the policies and the feed of the old release. It can read what it could before, and its feed resumes from
@@ -229,7 +241,7 @@ fn annulment(uid: u64) -> Event {
     let grounds = Grounds { reason: "another person".to_owned(), legal_basis: "12/2026".to_owned() };
     let person = Some(api::by_uid(uid));
     let annul = AnnulDeath { person, grounds: Some(grounds), ..AnnulDeath::default() };
-    Event { event: Some(Life::AnnulDeath(annul)), source: None }
+    Event { event: Some(Life::AnnulDeath(annul)), ..Event::default() }
 }
 
 /// Annuls a death that the first release recorded. The earlier state is in the history from that release.

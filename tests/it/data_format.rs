@@ -34,8 +34,8 @@
 //! The script of release 0.5.0 created `facts`, of cluster version 5. It adds one person with facts to the snapshot and one to the
 //! Raft log, and the output of `dancu person facts` for both.
 //!
-//! Today's script creates `restriction`, of cluster version 6. It adds a provincial node that is restricted, forwards one write, is
-//! removed, and has its receipt keys withdrawn.
+//! The fixture `restriction` is of cluster version 6. It adds a provincial node that is restricted, forwards one write, is
+//! removed, and has its receipt keys withdrawn. Today's script creates `acts`, which adds a corrected move and a merge.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -334,6 +334,27 @@ async fn data_format_of_cluster_version_6_keeps_its_restriction_also_in_a_backup
     assert_eq!(cluster.status(0).await.restriction.unwrap().withdrawn_node_ids, [2]);
     let found = operator.does(&["audit", "find", "--via", "province-1", "--writes"]);
     assert_eq!(found["accesses"][0]["method"], "PopulationRegistry/SetProtection", "{found}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_cluster_version_6_keeps_what_was_corrected_and_merged() {
+    let (_folder, fixture) = unpacked("acts");
+    let cluster = opened_and_restored(&fixture).await;
+    let (address, tls) =
+        (cluster.fleet.nodes[0].client_address(), cluster.certified.issuer.agency("DESK").unwrap());
+    let dancu = |line: &str| {
+        let mut dancu = command::dancu(line.split('|'));
+        dancu.args(["--json", "-e", &address, "--tls"]).arg(&tls);
+        dancu
+    };
+    let run = |line, code| command::json(&mut dancu(line), code);
+    assert!(includes(&run("person|facts|--uid=6", 0)["facts"], &saved(&fixture, "facts-6.json")["facts"]));
+    let resent =
+        "event|move|--id=uid=6|--to=Số 3, phường Hoàn Kiếm, Hà Nội|--since=06/05/2010|--document=6/CT";
+    assert!(String::from_utf8_lossy(&dancu(resent).output().unwrap().stderr).contains("corrected_before"));
+    run("event|annul-merge|--duplicate=uid=5|--reason=nhầm|--decision=1", 0);
+    assert!(includes(&run("person|facts|--uid=5", 0)["facts"], &saved(&fixture, "facts-5.json")["facts"]));
+    assert_eq!(run("person|facts|--uid=6", 0)["facts"].as_array().unwrap().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

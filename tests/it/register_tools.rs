@@ -308,7 +308,7 @@ fn register_tools_take_events_as_clerks_write_them() {
     let (one, other) = (format!("uid={minh}"), format!("uid={hoa}"));
     here.does(&["event", "marriage", &one, "271450001", "--on", "15/06/2026", "--document", "KH 1/2026"]);
     let home = "Số 5, phường Hoàn Kiếm, Hà Nội";
-    here.does(&["event", "move", "--id", &one, "--id", &other, "--to", home, "--since", "16/06/2026"]);
+    here.does(&["event", "move", "--id", &one, "--id", &other, "--to", home]);
     let nowhere = "phường Hoàn Kiếmm, Hà Nội";
     here.fails(2, &["event", "move", "--id", &one, "--to", nowhere], "no commune has this name");
     let shown = there.shows(0, &["person", "history", "--id", &one]);

@@ -134,7 +134,7 @@ async fn marriages(client: Client, stop: CancellationToken) -> (u32, u32) {
         };
         let create = CreatePerson { person: Some(bride), accept_existing: false };
         client.create(client.context(), create).await.unwrap();
-        let event = Event { event: Some(Life::Marriage(marriage)), source: None };
+        let event = Event { event: Some(Life::Marriage(marriage)), ..Event::default() };
         match client.commit_event(client.context(), event).await {
             Ok(_) => married += 1,
             Err(error) if error.reason() == ErrorReason::EventConflict => refused += 1,

@@ -24,6 +24,11 @@ pub fn is_same_home(one: &Address, other: &Address) -> bool {
     one == other || (!one.detail.is_empty() && !other.detail.is_empty() && is_one_home(one, other))
 }
 
+/// Whether two addresses differ only in their spelling. Unlike in [`is_same_home`], a room is not its building.
+pub(crate) fn is_same_address(one: &Address, other: &Address) -> bool {
+    one == other || (is_same_home(one, other) && words(&one.detail) == words(&other.detail))
+}
+
 /// The words of an address detail, without case and diacritics. "số" (number) is dropped, because many people omit it.
 fn words(detail: &str) -> Vec<String> {
     // Houses 12/3 and 12A are different from house 12.

@@ -2,7 +2,7 @@
 //! record is computed from them when it is written, so that no reader of the present needs them.
 //!
 //! ```text
-//!            events                         updates, patches, births, adoptions, merges
+//!        events, merges                         updates, patches, births, adoptions
 //!              |                                            |
 //!   record, end, correct, annul                     edit the record
 //!              v                                            v
@@ -25,7 +25,8 @@
 //! | `period.rs` | when and why a fact ended |
 //! | `project.rs` | computes the record |
 //! | `translate.rs` | makes the facts agree with a record |
-//! | `past.rs` | what the facts establish about a day |
+//! | `timeline.rs` | what the facts establish about a day |
+//! | `homes.rs`, `stays.rs` | the rules for observed permanent residences, and for temporary ones |
 //! | `veil.rs` | what protections hide |
 //!
 //! # Deliberately absent
@@ -33,22 +34,27 @@
 //! * Names, documents and the current residence. They have no periods, and the versions of the record keep their past.
 //! * Events from before cluster version 5. They stay in those versions, and `command::annul` annuls them.
 
-mod past;
+pub(crate) mod homes;
 mod period;
 mod project;
+pub(crate) mod stays;
+mod timeline;
 mod translate;
 mod veil;
 
-use dancu_proto::registry::{Fact, FactKind, FactSource, PartialDate, Person, PersonField};
+use dancu_proto::registry::{
+    EndCause, Fact, FactKind, FactSource, PartialDate, Person, PersonField, WriteKind,
+};
 use dancu_proto::store::PersonRow;
 
-pub use self::past::record_on;
 pub(crate) use self::period::{End, end_of, known_from, own_end, term};
-pub(crate) use self::project::{project, stay};
-pub(crate) use self::translate::{correct, end, set_term, translate};
+pub(crate) use self::project::{is_shown, project};
+pub use self::timeline::record_on;
+pub(crate) use self::translate::{correct, digest, end, translate};
 pub use self::veil::Visible;
 use crate::consistency::is_same_home;
 use crate::date::surely_before;
+use crate::policy::is_unconfirmed;
 
 /// The maximum number of facts in a row.
 const MAX_FACTS: usize = 100;
@@ -107,6 +113,11 @@ pub(crate) fn opening(written_at_ms: u64) -> FactSource {
     FactSource { written_at_ms, ..FactSource::default() }
 }
 
+/// The time at which the opening facts of a row were observed.
+pub(crate) fn opened_at(row: &PersonRow) -> u64 {
+    if row.opened_at_ms == 0 { row.written_at_ms } else { row.opened_at_ms }
+}
+
 /// The stored facts of a row, and the opening facts that its record implies.
 pub(crate) fn of(stored: &[Fact], person: &Person, written_at_ms: u64) -> Vec<Fact> {
     let mut facts = stored.to_vec();
@@ -120,7 +131,20 @@ pub(crate) fn of(stored: &[Fact], person: &Person, written_at_ms: u64) -> Vec<Fa
 
 /// All facts of a row whose record has all its fields.
 pub fn of_row(row: &PersonRow) -> Vec<Fact> {
-    row.person.as_ref().map(|person| of(&row.facts, person, row.written_at_ms)).unwrap_or_default()
+    row.person.as_ref().map(|person| of(&row.facts, person, opened_at(row))).unwrap_or_default()
+}
+
+/// The facts of a row, which has all of them, as claims are compared with them. Release 0.5.0 marked an unconfirmed stay only in the
+/// record, and kept that mark if the stay was confirmed after its end.
+pub fn for_claims(row: PersonRow, today: &PartialDate) -> Vec<Fact> {
+    let (person, mut facts) = (row.person.unwrap_or_default(), row.facts);
+    let is_marked = |it: &&mut Fact| {
+        it.kind() == FactKind::TemporaryResidence
+            && it.address.as_ref().is_some_and(|it| is_unconfirmed(&person, it))
+    };
+    let lasts = |it: &&mut Fact| !term(it).is_some_and(|last| surely_before(&last, today));
+    facts.iter_mut().filter(is_marked).filter(lasts).for_each(stays::mark_unconfirmed);
+    facts
 }
 
 /// The facts as a caller gets them: by kind, with their periods, and without internal fields.
@@ -128,7 +152,14 @@ pub fn listed(facts: &[Fact]) -> Vec<Fact> {
     let list = |fact: &Fact| {
         let end = end_of(facts, fact);
         let (until, ended_by) = end.map(|end| (end.on, end.cause.into())).unwrap_or_default();
-        Fact { until, ended_by, undo: None, ..fact.clone() }
+        let mut listed = Fact { until, ended_by, undo: None, ..fact.clone() };
+        for mark in listed.ends.iter_mut().filter(|end| stays::is_mark(fact, end)) {
+            mark.set_cause(EndCause::Unconfirmed);
+        }
+        if stays::is_unconfirmed(fact) {
+            (listed.until, listed.ended_by) = (term(fact), EndCause::Unconfirmed.into());
+        }
+        listed
     };
     let mut listed: Vec<_> = facts.iter().map(list).collect();
     listed.sort_by_key(|fact| fact.kind);
@@ -143,7 +174,7 @@ pub(crate) fn to_store(
     after: &Person,
     source: &FactSource,
 ) -> Vec<Fact> {
-    let (stored, opened_at) = (&previous.facts, previous.written_at_ms);
+    let (stored, opened_at) = (&previous.facts, opened_at(previous));
     if after.merged_into != 0 {
         return stored.clone();
     }
@@ -187,15 +218,17 @@ fn note_current_residence(facts: &mut [Fact], before: &Person, after: &Person, s
     }
 }
 
-/// Drops the oldest facts that the record does not show, residences first, until the limit holds. The newest of each kind stays,
-/// so that its number is not used again.
+/// Drops the oldest facts that the record does not show, unconfirmed stays and residences first, until the limit holds. The newest of
+/// each kind stays, so that its number is not used again.
 pub(crate) fn bounded(mut facts: Vec<Fact>) -> Vec<Fact> {
     while facts.len() > MAX_FACTS {
         let is_past = |fact: &Fact| {
             !project::is_shown(&facts, fact) && fact.number + 1 < next_number(&facts, fact.kind())
         };
         let past = facts.iter().enumerate().filter(|(_, fact)| is_past(fact));
-        let oldest = past.min_by_key(|(_, fact)| !matches!(Topic::of(fact), Topic::Home | Topic::Stays));
+        let oldest = past.min_by_key(|(_, fact)| {
+            (!stays::is_unconfirmed(fact), !matches!(Topic::of(fact), Topic::Home | Topic::Stays))
+        });
         let Some((oldest, _)) = oldest else { break };
         facts.remove(oldest);
     }
@@ -206,7 +239,7 @@ pub(crate) fn bounded(mut facts: Vec<Fact>) -> Vec<Fact> {
 pub(crate) fn add_earlier_home(row: &mut PersonRow, home: Fact, source: &FactSource) {
     let Some(person) = &row.person else { return };
     let mut facts = std::mem::take(&mut row.facts);
-    Topic::Home.translate(&mut facts, person, &opening(row.written_at_ms));
+    Topic::Home.translate(&mut facts, person, &opening(opened_at(row)));
     let is_there = |it: usize| {
         facts[it]
             .address
@@ -214,16 +247,24 @@ pub(crate) fn add_earlier_home(row: &mut PersonRow, home: Fact, source: &FactSou
             .zip(home.address.as_ref())
             .is_some_and(|(one, other)| is_same_home(one, other))
     };
-    if !neighbors(&facts, home.kind(), home.since.as_ref()).into_iter().flatten().any(is_there) {
+    if !neighbors(&facts, &home).into_iter().flatten().any(is_there) {
         record(&mut facts, home, source);
     }
     row.facts = bounded(facts);
 }
 
-/// The fields that show the facts which a revision recorded or annulled, whether or not the record has changed.
-pub(crate) fn fields_changed_at(facts: &[Fact], revision: u64) -> impl Iterator<Item = PersonField> {
+/// The fields that show the facts which changed at a revision or later, whether or not the record has changed.
+pub(crate) fn fields_changed_since(facts: &[Fact], revision: u64) -> impl Iterator<Item = PersonField> {
     let is_changed = move |fact: &&Fact| {
-        [&fact.recorded, &fact.annulled].into_iter().flatten().any(|it| it.revision == revision)
+        let ends = fact.ends.iter().flat_map(|end| [&end.recorded, &end.annulled]);
+        // The record itself tells which of its fields a correction has changed.
+        let corrected = fact.corrected.iter().filter(|_| !is_shown(facts, fact));
+        merged_at(fact) >= revision
+            || ends
+                .chain([&fact.recorded, &fact.annulled])
+                .flatten()
+                .chain(corrected)
+                .any(|it| it.revision >= revision)
     };
     facts.iter().filter(is_changed).map(|fact| match Topic::of(fact) {
         Topic::Life => PersonField::PhysicalStatus,
@@ -238,6 +279,25 @@ pub(crate) fn fields_changed_at(facts: &[Fact], revision: u64) -> impl Iterator<
 /// The revision that recorded a fact; 0 for an opening fact.
 pub(crate) fn revision(fact: &Fact) -> u64 {
     fact.recorded.as_ref().map_or(0, |source| source.revision)
+}
+
+/// The kind of the write that recorded a fact.
+pub(crate) fn write_of(fact: &Fact) -> WriteKind {
+    fact.recorded.as_ref().map(FactSource::write).unwrap_or_default()
+}
+
+/// The revision of the merge that brought a fact from another record, or 0.
+pub(crate) fn merged_at(fact: &Fact) -> u64 {
+    fact.undo.as_ref().map_or(0, |undo| undo.merged_at)
+}
+
+/// Whether an update, such as a row of a list, stated a fact without a date.
+pub(crate) fn is_listed(fact: &Fact) -> bool {
+    fact.since.is_none() && is_update(write_of(fact))
+}
+
+fn is_update(write: WriteKind) -> bool {
+    matches!(write, WriteKind::Patch | WriteKind::Update)
 }
 
 /// Whether a fact counts: it is neither annulled nor replaced.
@@ -263,31 +323,39 @@ pub(crate) fn begins_after(fact: &Fact, day: &PartialDate) -> bool {
     fact.since.is_some_and(|since| surely_before(day, &since))
 }
 
-/// The positions of the valid facts between which a fact of this kind and date belongs.
-pub(crate) fn neighbors(facts: &[Fact], kind: FactKind, since: Option<&PartialDate>) -> [Option<usize>; 2] {
-    let mut next = None;
-    for (position, fact) in valid(facts, kind).rev() {
-        if !since.is_some_and(|since| begins_after(fact, since)) {
-            return [Some(position), next];
-        }
-        next = Some(position);
-    }
-    [None, next]
+/// The positions of the valid facts between which a new fact belongs.
+pub(crate) fn neighbors(facts: &[Fact], new: &Fact) -> [Option<usize>; 2] {
+    let held = || valid(facts, new.kind());
+    let later = held()
+        .find(|(_, it)| new.since.is_some_and(|since| begins_after(it, &since)))
+        .map_or(facts.len(), |(at, _)| at);
+    let previous =
+        held().rfind(|(at, it)| *at < later && !homes::is_observed_after(it, new)).map(|(at, _)| at);
+    [previous, held().map(|(at, _)| at).find(|at| Some(*at) > previous)]
+}
+
+/// Moves a fact whose date has been corrected to its place, and returns its position.
+pub(crate) fn reorder(facts: &mut Vec<Fact>, position: usize) -> usize {
+    let fact = facts.remove(position);
+    let [previous, next] = neighbors(facts, &fact);
+    let position = position.clamp(previous.map_or(0, |it| it + 1), next.unwrap_or(facts.len()));
+    facts.insert(position, fact);
+    position
 }
 
 /// Records a fact in its place, and returns its position.
 pub(crate) fn record(facts: &mut Vec<Fact>, fact: Fact, source: &FactSource) -> usize {
-    let [_, next] = neighbors(facts, fact.kind(), fact.since.as_ref());
+    let [_, next] = neighbors(facts, &fact);
     record_at(facts, next.unwrap_or(facts.len()), fact, source)
 }
 
-fn record_at(facts: &mut Vec<Fact>, position: usize, fact: Fact, source: &FactSource) -> usize {
+pub(crate) fn record_at(facts: &mut Vec<Fact>, position: usize, fact: Fact, source: &FactSource) -> usize {
     let number = next_number(facts, fact.kind());
     facts.insert(position, Fact { number, recorded: Some(source.clone()), ..fact });
     position
 }
 
-fn next_number(facts: &[Fact], kind: FactKind) -> u32 {
+pub(crate) fn next_number(facts: &[Fact], kind: FactKind) -> u32 {
     facts.iter().filter(|fact| fact.kind() == kind).map(|fact| fact.number).max().unwrap_or(0) + 1
 }
 

@@ -1,8 +1,8 @@
 //! Determines when and why a fact ended.
 
-use dancu_proto::registry::{EndCause, Fact, FactEnd, FactKind, PartialDate};
+use dancu_proto::registry::{EndCause, Fact, FactEnd, FactKind, FactSource, PartialDate};
 
-use super::{is_valid, last, revision, valid};
+use super::{homes, is_valid, last, revision, valid};
 use crate::date::{day_before, day_in_viet_nam, surely_before};
 
 /// The end of a fact.
@@ -12,16 +12,28 @@ pub(crate) struct End {
     pub on: Option<PartialDate>,
     /// The revision from which the registry has known it.
     pub revision: u64,
+    /// The day of that revision.
+    pub recorded_on: PartialDate,
 }
 
 impl End {
     fn recorded(end: &FactEnd) -> Self {
-        Self { cause: end.cause(), on: end.on, revision: end.recorded.as_ref().map_or(0, |it| it.revision) }
+        Self {
+            cause: end.cause(),
+            on: end.on,
+            revision: end.recorded.as_ref().map_or(0, |it| it.revision),
+            recorded_on: day_of(end.recorded.as_ref()),
+        }
     }
 
     /// The end that the beginning of another fact causes.
     fn by(other: &Fact, cause: EndCause) -> Self {
-        Self { cause, on: other.since, revision: revision(other) }
+        Self {
+            cause,
+            on: other.since,
+            revision: revision(other),
+            recorded_on: day_of(other.recorded.as_ref()),
+        }
     }
 
     /// Whether the fact certainly ended before a day.
@@ -68,7 +80,7 @@ pub(crate) fn own_end(facts: &[Fact], fact: &Fact) -> Option<End> {
 fn earliest(ends: impl Iterator<Item = End>) -> Option<End> {
     let rank = |end: &End| match end.cause {
         EndCause::Replaced | EndCause::Divorce | EndCause::Adoption => 0,
-        EndCause::Removed | EndCause::Unspecified => 1,
+        EndCause::Removed | EndCause::Unspecified | EndCause::Unconfirmed => 1,
         EndCause::Death | EndCause::Term => 2,
         EndCause::SpouseDeath => 3,
         EndCause::Remarriage | EndCause::Succeeded | EndCause::Deregistration => 4,
@@ -85,7 +97,12 @@ fn earliest(ends: impl Iterator<Item = End>) -> Option<End> {
 
 /// The day from which a fact is known to hold: its date, or else the day on which it was recorded.
 pub(crate) fn known_from(fact: &Fact) -> PartialDate {
-    fact.since.unwrap_or_else(|| day_in_viet_nam(fact.recorded.as_ref().map_or(0, |it| it.written_at_ms)))
+    fact.since.unwrap_or_else(|| day_of(fact.recorded.as_ref()))
+}
+
+/// The day of a write.
+pub(super) fn day_of(source: Option<&FactSource>) -> PartialDate {
+    day_in_viet_nam(source.map_or(0, |it| it.written_at_ms))
 }
 
 /// The last day for which a stay is registered.
@@ -93,7 +110,8 @@ pub(crate) fn term(stay: &Fact) -> Option<PartialDate> {
     recorded_ends(stay).find(|end| end.cause == EndCause::Term).and_then(|end| end.on)
 }
 
-/// The end that a later stay puts to `stay`. Stays that only imports and updates state are left to overlap.
+/// The end that a later stay puts to `stay`. Stays that only imports and updates state are left to overlap, and so is one
+/// within another at the same address.
 fn displaced(stay: &Fact, later: &Fact) -> Option<End> {
     let is_exclusive = |stay: &Fact| stay.undo.as_ref().is_some_and(|undo| undo.exclusive);
     let start = |stay: &Fact| (stay.since.is_some() || is_exclusive(stay)).then(|| known_from(stay));
@@ -105,6 +123,7 @@ fn displaced(stay: &Fact, later: &Fact) -> Option<End> {
         None => !term(later).is_some_and(|last| surely_before(&last, &known_from(stay))),
     };
     let is_removed = recorded_ends(later).any(|end| end.cause == EndCause::Removed);
-    (is_later && !is_removed)
+    let is_shorter = term(later).zip(term(stay)).is_some_and(|(theirs, own)| surely_before(&theirs, &own));
+    (is_later && !is_removed && !(is_shorter && homes::share_address(stay, later)))
         .then(|| End { on: Some(day_before(&begins)), ..End::by(later, EndCause::Succeeded) })
 }

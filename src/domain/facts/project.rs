@@ -6,7 +6,8 @@ use dancu_proto::registry::{
 };
 
 use super::period::end_of;
-use super::{Topic, is_valid, last, revision, valid};
+use super::timeline::{self, PRESENT, stated_status};
+use super::{Topic, homes, is_valid, last, stays, valid};
 
 /// Sets every field that facts determine. Relations that stay keep their order.
 pub(crate) fn project(facts: &[Fact], person: &mut Person) {
@@ -24,10 +25,10 @@ pub(crate) fn project(facts: &[Fact], person: &mut Person) {
     }
     person.set_marital_status(marital_status(facts));
     let none = Fact::default();
-    let present = |kind| last(facts, kind).map_or(&none, |position| &facts[position]);
+    let present = |kind| timeline::in_force(facts, kind, &PRESENT).unwrap_or(&none);
     let home = present(FactKind::PermanentResidence);
     person.permanent_residence.clone_from(&home.address);
-    person.permanent_residence_since = home.since.filter(|_| home.address.is_some());
+    person.permanent_residence_since = homes::present_since(facts);
     (person.residence_file_no, person.household_role) = if person.is_dead() {
         (String::new(), HouseholdRole::Unspecified.into())
     } else {
@@ -41,7 +42,7 @@ pub(crate) fn project(facts: &[Fact], person: &mut Person) {
 }
 
 /// Whether the record shows a fact.
-pub(super) fn is_shown(facts: &[Fact], fact: &Fact) -> bool {
+pub(crate) fn is_shown(facts: &[Fact], fact: &Fact) -> bool {
     is_valid(fact)
         && match fact.kind() {
             FactKind::TemporaryResidence => stay(facts, fact).is_some(),
@@ -52,12 +53,7 @@ pub(super) fn is_shown(facts: &[Fact], fact: &Fact) -> bool {
 
 /// The physical status, unless the person is alive.
 pub(super) fn physical_status(facts: &[Fact]) -> Option<PhysicalStatus> {
-    let status =
-        |fact: &Fact, kind: PhysicalStatusKind| PhysicalStatus { kind: kind.into(), since: fact.since };
-    let death =
-        valid(facts, FactKind::Death).next_back().map(|(_, it)| status(it, PhysicalStatusKind::Deceased));
-    let mut missing = valid(facts, FactKind::Missing).filter(|(_, it)| end_of(facts, it).is_none());
-    death.or_else(|| missing.next_back().map(|(_, it)| status(it, PhysicalStatusKind::Missing)))
+    timeline::physical_status(facts, &PRESENT).filter(|it| it.kind() != PhysicalStatusKind::Alive)
 }
 
 /// The physical status of a record, unless the person is alive.
@@ -97,45 +93,20 @@ pub(super) fn relative(facts: &[Fact], fact: &Fact) -> Option<RelatedPerson> {
 }
 
 pub(super) fn marital_status(facts: &[Fact]) -> MaritalStatus {
-    stated_status(facts).map_or_else(|| status_by_marriages(facts), Fact::marital_status)
+    timeline::marital_status(facts, &PRESENT).unwrap_or_default()
 }
 
-/// A person who died married stays so.
-pub(super) fn status_by_marriages(facts: &[Fact]) -> MaritalStatus {
-    match last(facts, FactKind::Marriage).map(|it| end_of(facts, &facts[it]).map(|end| end.cause)) {
-        None => MaritalStatus::Unspecified,
-        Some(None | Some(EndCause::Death)) => MaritalStatus::Married,
-        Some(Some(_)) => MaritalStatus::DivorcedOrWidowed,
-    }
-}
-
-/// The last stated marital status, unless a marriage has been recorded or ended since, or the record has a link to a spouse.
-pub(super) fn stated_status(facts: &[Fact]) -> Option<&Fact> {
-    let stated = &facts[last(facts, FactKind::MaritalStatus)?];
-    let is_linked =
-        valid(facts, FactKind::Marriage).any(|(_, it)| it.other_uid != 0 && end_of(facts, it).is_none());
-    (!is_linked && revision(stated) >= last_marriage_change(facts)).then_some(stated)
-}
-
-/// The last revision that recorded or ended a marriage, other than by the person's own death.
-pub(super) fn last_marriage_change(facts: &[Fact]) -> u64 {
-    let change = |marriage: &Fact| {
-        let end = end_of(facts, marriage).filter(|end| end.cause != EndCause::Death);
-        revision(marriage).max(end.map_or(0, |end| end.revision))
-    };
-    valid(facts, FactKind::Marriage).map(|(_, marriage)| change(marriage)).max().unwrap_or(0)
+/// Whether the last marriage lasts, or lasted until the person's death.
+pub(super) fn is_married(facts: &[Fact]) -> bool {
+    last(facts, FactKind::Marriage).and_then(|it| timeline::status_by(facts, &facts[it], &PRESENT))
+        == Some(MaritalStatus::Married)
 }
 
 fn stays(facts: &[Fact]) -> impl Iterator<Item = TemporaryResidence> {
     valid(facts, FactKind::TemporaryResidence).filter_map(|(_, fact)| stay(facts, fact))
 }
 
-/// A valid temporary residence as the record shows it; `None` if it was removed, or displaced on its first day.
-pub(crate) fn stay(facts: &[Fact], fact: &Fact) -> Option<TemporaryResidence> {
-    let end = end_of(facts, fact);
-    let is_gone = end.is_some_and(|end| {
-        end.cause == EndCause::Removed || fact.since.is_some_and(|since| end.is_before(&since))
-    });
-    let until = end.and_then(|end| end.on);
-    (!is_gone).then(|| TemporaryResidence { address: fact.address.clone(), since: fact.since, until })
+/// A valid stay as the record shows it, if it does.
+fn stay(facts: &[Fact], fact: &Fact) -> Option<TemporaryResidence> {
+    stays::period(facts, fact).filter(|_| !stays::is_archived(facts, fact))
 }

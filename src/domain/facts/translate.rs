@@ -13,11 +13,15 @@ use dancu_proto::registry::{
     EndCause, Fact, FactEnd, FactKind, FactSource, MaritalStatus, PartialDate, Person, PhysicalStatusKind,
     RelatedPerson, RelationKind, WriteKind,
 };
+use dancu_sha256::Sha256;
+use prost::Message as _;
 
 use super::period::{end_of, term};
-use super::{Topic, last, new, project, record_at, valid};
-use crate::consistency::is_same_home;
-use crate::date::{day_in_viet_nam, surely_before};
+use super::{Topic, homes, last, new, project, record_at, stays, timeline, valid};
+use crate::consistency::{is_same_address, is_same_home};
+
+/// The number of replaced contents that a fact remembers.
+const SUPERSEDED: usize = 4;
 
 /// Changes the facts so that they project to this record.
 pub(crate) fn translate(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
@@ -46,10 +50,31 @@ pub(crate) fn correct(fact: &mut Fact, source: &FactSource, edit: impl FnOnce(&m
     edit(fact);
     if *fact != before && fact.recorded.as_ref() != Some(source) && fact.corrected.as_ref() != Some(source) {
         fact.corrected = Some(source.clone());
+        if [&before.recorded, &before.corrected].into_iter().flatten().any(|it| !it.document.is_empty()) {
+            let superseded = &mut fact.undo.get_or_insert_default().superseded;
+            superseded.insert(0, digest(&before));
+            superseded.truncate(SUPERSEDED);
+        }
         if fact.kind() == FactKind::PermanentResidence {
             fact.undo.get_or_insert_default().former_role = before.household_role;
         }
     }
+}
+
+/// A digest of the values of a fact that an event can correct.
+pub(crate) fn digest(fact: &Fact) -> u64 {
+    let Fact { since, address, residence_file_no, household_role, nationalities, .. } = fact.clone();
+    let content = Fact {
+        since,
+        until: term(fact),
+        address,
+        residence_file_no,
+        household_role,
+        nationalities,
+        ..Fact::default()
+    };
+    let hash = Sha256::new().chain_update(content.encode_to_vec()).finalize();
+    hash[..8].iter().fold(0, |number, byte| number << 8 | u64::from(*byte))
 }
 
 /// Records an end of a fact.
@@ -126,7 +151,7 @@ fn relatives(facts: &mut Vec<Fact>, topic: Topic, person: &Person, source: &Fact
         let mut fact = new(kind, None);
         set_relative(&mut fact, relative);
         if relative.kind() == RelationKind::SpouseUntilDeath {
-            // Only a merge adds such a link. The marriage must not end the survivor's own.
+            // Only the annulment of an old merge adds such a link. The marriage must not end the present one.
             end(
                 &mut fact,
                 if person.is_dead() { EndCause::Death } else { EndCause::SpouseDeath },
@@ -164,85 +189,90 @@ fn set_relative(fact: &mut Fact, relative: &RelatedPerson) {
 /// The marriage of a person who is married, but not to anybody whom the record names.
 fn unnamed_marriage(facts: &[Fact]) -> Option<usize> {
     let is_unnamed = |it: &usize| facts[*it].relative.is_none() && facts[*it].other_uid == 0;
-    last(facts, FactKind::Marriage)
-        .filter(is_unnamed)
-        .filter(|_| project::status_by_marriages(facts) == MaritalStatus::Married)
+    last(facts, FactKind::Marriage).filter(is_unnamed).filter(|_| project::is_married(facts))
 }
 
 fn marital_status(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
     let is_married = person.marital_status() == MaritalStatus::Married;
-    if is_married && project::status_by_marriages(facts) != MaritalStatus::Married {
+    if is_married && !project::is_married(facts) {
         append(facts, new(FactKind::Marriage, None), source);
     } else if !is_married && let Some(unnamed) = unnamed_marriage(facts) {
         remove(&mut facts[unnamed], EndCause::Removed, source);
     }
     if project::marital_status(facts) != person.marital_status() {
-        let revision = source.revision.max(project::last_marriage_change(facts));
+        let revision = source.revision.max(timeline::last_marriage_change(facts));
         let fact = Fact { marital_status: person.marital_status, ..new(FactKind::MaritalStatus, None) };
         append(facts, fact, &FactSource { revision, ..source.clone() });
     }
 }
 
 fn home(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
-    let edit = |fact: &mut Fact| {
-        fact.address.clone_from(&person.permanent_residence);
-        if fact.address.is_some() {
-            fact.since = person.permanent_residence_since;
-        }
-        // The fact keeps the household in which the person lived until death.
-        if !person.is_dead() {
-            fact.residence_file_no.clone_from(&person.residence_file_no);
-            fact.household_role = person.household_role;
-        }
-    };
-    let is_correction = |held: &Fact| match (&held.address, &person.permanent_residence) {
+    let (address, since) = (&person.permanent_residence, person.permanent_residence_since);
+    let held = last(facts, FactKind::PermanentResidence);
+    // Release 0.5.0 gave the record the date of the last fact, even if the one before had the same address.
+    let is_redated =
+        held.is_some_and(|held| facts[held].since != since) && homes::present_since(facts) != since;
+    let kept = held.filter(|held| match (&facts[*held].address, address) {
         (None, None) => true,
-        (Some(old), Some(new)) if is_same_home(old, new) => !joins_another_household(held, person, source),
-        (Some(_), Some(_)) => is_todays_update(held, person, source),
-        _ => false,
-    };
-    match last(facts, FactKind::PermanentResidence) {
-        Some(held) if is_correction(&facts[held]) => correct(&mut facts[held], source, edit),
-        None if person.permanent_residence.is_none() && person.residence_file_no.is_empty() => {}
-        _ => {
-            let mut fact = new(FactKind::PermanentResidence, None);
-            edit(&mut fact);
-            append(facts, fact, source);
+        (Some(old), Some(new)) => {
+            is_same_address(old, new) && !(is_redated && source.write() == WriteKind::Move)
         }
+        _ => false,
+    });
+    // A record that gives its home in other detail keeps the date of the move.
+    let is_there = |held: usize| {
+        facts[held].address.as_ref().zip(address.as_ref()).is_some_and(|(old, new)| is_same_home(old, new))
+    };
+    let since = since.filter(|_| is_redated || !held.is_some_and(is_there));
+    let position = match (kept, held) {
+        (Some(kept), _) => {
+            if is_redated || facts[kept].address != *address {
+                let first =
+                    homes::at_present_address(facts).last().filter(|_| is_redated && address.is_some());
+                first.into_iter().for_each(|first| correct(&mut facts[first], source, |it| it.since = since));
+                correct(&mut facts[kept], source, |it| it.address.clone_from(address));
+            }
+            kept
+        }
+        (_, Some(held))
+            if since.is_none()
+                && address.is_some()
+                && facts[held].address.is_some()
+                && homes::is_replaced_by(&facts[held], source) =>
+        {
+            correct(&mut facts[held], source, |it| it.address.clone_from(address));
+            held
+        }
+        (_, None) if address.is_none() && person.residence_file_no.is_empty() => return,
+        _ => append(
+            facts,
+            Fact { address: address.clone(), ..new(FactKind::PermanentResidence, since) },
+            source,
+        ),
+    };
+    // The fact keeps the household in which the person lived until death.
+    let (home, household) = (&mut facts[position], (&person.residence_file_no, person.household_role));
+    if !person.is_dead() && (&home.residence_file_no, home.household_role) != household {
+        correct(home, source, |it| {
+            (it.residence_file_no, it.household_role) = (household.0.clone(), household.1);
+        });
     }
-}
-
-/// Whether a move within one home takes the person from one household to another, on a later date.
-fn joins_another_household(held: &Fact, person: &Person, source: &FactSource) -> bool {
-    let dates = held.since.zip(person.permanent_residence_since);
-    source.write() == WriteKind::Move
-        && !held.residence_file_no.is_empty()
-        && held.residence_file_no != person.residence_file_no
-        && dates.is_some_and(|(old, new)| surely_before(&old, &new))
-}
-
-/// Whether an undated address replaces one that the same agency has stated on the same day, also without a date.
-fn is_todays_update(held: &Fact, person: &Person, source: &FactSource) -> bool {
-    let is_update = |source: &FactSource| matches!(source.write(), WriteKind::Patch | WriteKind::Update);
-    let day = |source: &FactSource| day_in_viet_nam(source.written_at_ms);
-    held.since.or(person.permanent_residence_since).is_none()
-        && is_update(source)
-        && held
-            .recorded
-            .as_ref()
-            .is_some_and(|it| is_update(it) && it.agency_id == source.agency_id && day(it) == day(source))
 }
 
 /// Afterward, every stay has the period that the record states, even if the periods overlap.
 fn stays(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
     let stated = &person.temporary_residences;
     let shown = valid(facts, FactKind::TemporaryResidence)
-        .filter_map(|(at, fact)| Some((at, project::stay(facts, fact)?)));
+        .filter_map(|(at, fact)| Some((at, stays::period(facts, fact)?)))
+        .filter(|(at, stay)| stated.contains(stay) || !stays::is_archived(facts, &facts[*at]));
     let mut shown: Vec<_> = shown.collect();
     if shown.len() == stated.len() && stated.iter().all(|stay| shown.iter().any(|(_, held)| held == stay)) {
         return;
     }
-    let held: Vec<_> = valid(facts, FactKind::TemporaryResidence).map(|(at, _)| at).collect();
+    let held: Vec<_> = valid(facts, FactKind::TemporaryResidence)
+        .filter(|(_, it)| !stays::is_archived(facts, it))
+        .map(|(at, _)| at)
+        .collect();
     let mut kept = Vec::new();
     for stay in stated {
         let is_free = |held: &_| *held == *stay || !stated.contains(held);
@@ -252,24 +282,17 @@ fn stays(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
             None => append(facts, new(FactKind::TemporaryResidence, None), source),
         };
         kept.push(position);
-        facts[position].undo = None;
+        facts[position].undo.iter_mut().for_each(|undo| undo.exclusive = false);
+        facts[position].ends.retain(|end| end.cause() != EndCause::Succeeded);
         correct(&mut facts[position], source, |fact| {
             (fact.address, fact.since) = (stay.address.clone(), stay.since);
-            set_term(fact, stay.until, source);
+            stays::set_term(fact, stay.until, source);
         });
     }
     for position in held.into_iter().filter(|position| !kept.contains(position)) {
-        if facts[position].ends.iter().all(|end| end.cause() != EndCause::Removed) {
+        if facts[position].ends.iter().all(|end| end.cause() != EndCause::Removed || end.annulled.is_some()) {
             remove(&mut facts[position], EndCause::Removed, source);
         }
-    }
-}
-
-/// Sets the last day for which a stay is registered.
-pub(crate) fn set_term(stay: &mut Fact, until: Option<PartialDate>, source: &FactSource) {
-    if term(stay) != until {
-        stay.ends.clear();
-        until.into_iter().for_each(|until| end(stay, EndCause::Term, Some(until), source));
     }
 }
 

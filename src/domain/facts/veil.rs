@@ -12,7 +12,7 @@
 use dancu_proto::registry::{Fact, FactKind, FactSource};
 
 use super::period::end_of;
-use super::{Topic, next_number, opening, project, revision};
+use super::{Topic, merged_at, next_number, opening, project, revision};
 use crate::protection::Veil;
 
 /// The facts of one version of a record that a caller without `SEE_PROTECTED` gets.
@@ -88,7 +88,7 @@ impl Visible {
                     facts.push(Fact { number, since, recorded, ..fact.clone() });
                 }
                 // It only stood in for a hidden fact.
-                None if revision(fact) == 0 => {}
+                None if revision(fact) == 0 && merged_at(fact) == 0 => {}
                 None => {
                     let number = next_number(stored, fact.kind()).max(next_number(&facts, fact.kind()));
                     facts.push(Fact { number, ..fact.clone() });

@@ -117,7 +117,8 @@ pub fn has_periods(attribute: Attribute) -> bool {
     )
 }
 
-/// Returns the verdict on a claim about a date. `all` has the facts of a person who was `born` then. The other functions report such a claim as UNSUPPORTED.
+/// Returns the verdict on a claim about a date, by default today. `all` has the facts of a person who was `born` then. The other
+/// functions report a claim with a date as UNSUPPORTED.
 #[doc(hidden)]
 pub fn verify_past(
     (all, born): (&[Fact], Option<PartialDate>),
@@ -126,7 +127,7 @@ pub fn verify_past(
     level: u32,
     today: &PartialDate,
 ) -> AttributeVerdict {
-    let (day, attribute) = (claim.on.unwrap_or_default(), claim.attribute());
+    let (day, attribute) = (claim.on.unwrap_or(*today), claim.attribute());
     let found = if !has_periods(attribute) {
         Finding::invalid(api::CLAIM_DATE_ATTRIBUTES.into())
     } else if date::check(&day).is_err() || day.day == 0 || date::surely_before(today, &day) {
@@ -138,8 +139,15 @@ pub fn verify_past(
         let found =
             compare_claim(then.as_ref().unwrap_or(&Person::default()), &undated, weakest, level, Some(day));
         match then {
-            None if found.verdict != Verdict::InvalidInput => {
+            None if found.verdict != Verdict::InvalidInput && claim.on.is_some() => {
                 Finding::NOT_AVAILABLE.with_note(api::NOTE_DATE_UNDETERMINED)
+            }
+            Some(then)
+                if attribute == Attribute::PermanentResidence
+                    && then.permanent_residence.is_none()
+                    && found.verdict != Verdict::InvalidInput =>
+            {
+                Finding::yes(false)
             }
             _ => found,
         }

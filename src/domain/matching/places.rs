@@ -11,6 +11,7 @@ use dancu_proto::registry::{Address, MatchStrength, PartialDate, Person, Tempora
 use super::finding::{self, Comparison, Finding, Note};
 use super::profile::strength;
 use crate::date::surely_before;
+use crate::policy::is_unconfirmed;
 use crate::units::{Coverage, covers_former};
 use crate::{text, validate};
 
@@ -32,7 +33,12 @@ pub(super) fn stays(person: &Person, day: Option<PartialDate>) -> impl Iterator<
         one.zip(other).is_some_and(|(one, other)| surely_before(&one, &other))
     };
     let covers = move |stay: &&TemporaryResidence| !is_before(day, stay.since) && !is_before(stay.until, day);
-    person.temporary_residences.iter().filter(covers).filter_map(|stay| stay.address.as_ref())
+    person
+        .temporary_residences
+        .iter()
+        .filter(covers)
+        .filter_map(|stay| stay.address.as_ref())
+        .filter(|it| !is_unconfirmed(person, it))
 }
 
 /// The claim with its detail normalized, or the reason why it is invalid.

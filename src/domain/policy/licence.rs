@@ -428,6 +428,15 @@ impl Licence {
     }
 }
 
+/// Whether a residence is in a commune that recorded it under release 0.5.0, and nobody has confirmed that.
+pub(crate) fn is_unconfirmed(person: &Person, address: &Address) -> bool {
+    person
+        .unconfirmed_provinces
+        .iter()
+        .map(|code| unit(code))
+        .any(|it| is_commune(&it) && may_contain(&it, address))
+}
+
 /// Whether an address is, or may be, in a province or a commune.
 fn may_contain(unit: &Address, address: &Address) -> bool {
     if is_commune(unit) {

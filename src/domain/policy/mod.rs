@@ -47,6 +47,7 @@ mod licence;
 mod narrowing_tests;
 mod nodes;
 pub mod officers;
+pub(crate) mod outsiders;
 pub mod papers;
 pub mod refusal;
 mod rejection_fields;
@@ -59,6 +60,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use explain::explain;
+pub(crate) use licence::is_unconfirmed;
 pub use licence::{Licence, is_sensitive, is_sensitive_attribute};
 use papers::Papers;
 pub use token::KEY_BYTES;

@@ -5,7 +5,7 @@
 //! learn more from a rejection than it could by reading, so what it receives depends on its permissions:
 //!
 //! * If the agency may read all fields on which the rejection can depend, it receives the real reason. It may read no field of a
-//!   person outside its provinces, even though it may record that person's move into them.
+//!   person outside its provinces, even though some writes may name that person; `outsiders.rs` has the exception.
 //! * Otherwise, it receives a *public reason* if one applies. These are the reasons that any sender may learn: the request is
 //!   invalid, the person is unknown, an identifying number is already taken, or the record has a newer version.
 //! * If no public reason applies, the agency receives a generic message. The rejection is then charged to the agency's *guess
@@ -50,6 +50,7 @@ use dancu_proto::registry::{
 use prost::Message;
 
 use super::Licence;
+use super::outsiders::{annuls_act, identifies, moves_in, parties};
 use super::rejection_fields::rejection_fields;
 use super::writes::added;
 use crate::credential::is_certificate;
@@ -133,8 +134,10 @@ pub fn disclose<D: Directory>(
         }
     }
     for (i, write) in attempt.writes.iter().enumerate() {
-        let is_outside = names_outsider(directory, licence, write)?;
-        let may_know_why = licence.may_know_why(write) && !is_outside;
+        let outsiders = outsiders(directory, licence, write)?;
+        let is_outside = !outsiders.is_empty();
+        let may_know_why =
+            licence.may_know_why(write) && outsiders.iter().all(|(_, is_identified)| *is_identified);
         let why = match disclosed.outcomes.get_mut(i).and_then(|outcome| outcome.outcome.as_mut()) {
             Some(Outcome::Rejected(why)) => &*why,
             Some(Outcome::Written(written)) => {
@@ -155,10 +158,21 @@ pub fn disclose<D: Directory>(
         let explained = explain(directory, licence, attempt, write, Some(why))?;
         disclosed.people.extend(explained.people.iter().chain(&explained.recorded));
         let changed = changed_since(why).filter(|field| licence.may_read(&[*field], "").is_err());
-        let knows_why = may_know_why && changed.is_none();
+        // A wrong name looks like a wrong number.
+        let is_unmatched = why.reason() == ErrorReason::PersonNotFound && !parties(write).is_empty();
+        let knows_why = is_unmatched || (may_know_why && changed.is_none());
         let compares = explained.compares && licence.may_read_whole().is_err();
         if compares || (!knows_why && explained.reason.is_none()) {
             disclosed.guesses.push((i, explained.people));
+        } else if knows_why && is_outside {
+            disclosed.guesses.push((
+                i,
+                outsiders
+                    .into_iter()
+                    .map(|(uid, _)| uid)
+                    .filter(|uid| explained.people.contains(uid))
+                    .collect(),
+            ));
         }
         if !knows_why {
             let fields = if may_know_why { changed.as_slice() } else { rejection_fields(write) };
@@ -255,7 +269,13 @@ fn explain<D: Directory>(
         }
     }
     for (field, key) in named(write) {
-        match directory.find(&key, &field, moves_in(write, licence))? {
+        let is_own_act =
+            annuls_act(write) && why.is_some_and(|why| why.reason() != ErrorReason::PersonNotFound);
+        match directory.find(
+            &key,
+            &field,
+            moves_in(write, licence) || identifies(write, &key) || is_own_act,
+        )? {
             Ok((uid, revision)) => {
                 explained.people.push(uid);
                 if expected(write).is_some_and(|expected| expected != revision) {
@@ -324,14 +344,7 @@ fn expected(write: &Write) -> Option<u64> {
     Some(expected).filter(|expected| *expected != 0)
 }
 
-/// Whether a write moves people into the writer's provinces. Such a write may refer to people in other provinces.
-pub(crate) fn moves_in(write: &Write, licence: &Licence) -> bool {
-    let Some(Kind::Event(event)) = &write.write else { return false };
-    let Some(Life::Move(change)) = &event.event else { return false };
-    change.to.as_ref().is_some_and(|to| licence.covers_address(to))
-}
-
-/// Whether a write moves in a person who lives outside the writer's provinces. The writer may read nothing about that person, so
+/// Whether a write may name a person who lives outside the writer's provinces. The writer may read nothing about that person, so
 /// the outcome of the write is a guess, whichever fields the writer's policies permit.
 ///
 /// # Errors
@@ -341,15 +354,28 @@ pub fn names_outsider<D: Directory>(
     licence: &Licence,
     write: &Write,
 ) -> Result<bool, D::Error> {
-    if !licence.is_of_provinces() || !moves_in(write, licence) {
-        return Ok(false);
+    Ok(!outsiders(directory, licence, write)?.is_empty())
+}
+
+/// The uids of those people, each with whether the write gives their name and birth date in a joint act.
+fn outsiders<D: Directory>(
+    directory: &D,
+    licence: &Licence,
+    write: &Write,
+) -> Result<Vec<(u64, bool)>, D::Error> {
+    let mut found = Vec::new();
+    if !licence.is_of_provinces() {
+        return Ok(found);
     }
     for (field, key) in named(write) {
-        if directory.find(&key, &field, false)?.is_err() && directory.find(&key, &field, true)?.is_ok() {
-            return Ok(true);
+        let is_identified = identifies(write, &key);
+        if (is_identified || moves_in(write, licence) || annuls_act(write))
+            && directory.find(&key, &field, false)?.is_err()
+        {
+            found.extend(directory.find(&key, &field, true)?.map(|(uid, _)| (uid, is_identified)));
         }
     }
-    Ok(false)
+    Ok(found)
 }
 
 /// The people that a write refers to, as pairs of request field and key.
@@ -389,13 +415,14 @@ pub fn named(write: &Write) -> Vec<(String, PersonKey)> {
     given(keys)
 }
 
-fn named_in_event(event: &Event) -> Vec<(String, PersonKey)> {
+pub(crate) fn named_in_event(event: &Event) -> Vec<(String, PersonKey)> {
     let keys = match &event.event {
         None => Vec::new(),
         Some(Life::Birth(it)) => {
             vec![("birth.mother", it.mother.clone()), ("birth.father", it.father.clone())]
         }
         Some(Life::Death(it)) => vec![("death.person", it.person.clone())],
+        Some(Life::SpouseDeath(it)) => vec![("spouse_death.person", it.person.clone())],
         Some(Life::Marriage(it)) => {
             vec![("marriage.one", it.one.clone()), ("marriage.other", it.other.clone())]
         }
@@ -503,6 +530,8 @@ fn days(write: &Write) -> Vec<(&'static str, Option<&PartialDate>)> {
                 )]
             }
             Some(Life::Death(it)) => vec![("death.on", it.on.as_ref())],
+            Some(Life::SpouseDeath(it)) => vec![("spouse_death.on", it.on.as_ref())],
+            Some(Life::Adoption(it)) => vec![("adoption.on", it.on.as_ref())],
             Some(Life::Marriage(it)) => vec![("marriage.on", it.on.as_ref())],
             Some(Life::Divorce(it)) => vec![("divorce.on", it.on.as_ref())],
             Some(Life::Move(it)) if it.kind() == ResidenceKind::Permanent => {
@@ -522,6 +551,7 @@ impl Licence {
     /// Whether the agency may read every field on which a rejection of this write can depend.
     pub fn may_know_why(&self, write: &Write) -> bool {
         self.may_read(rejection_fields(write), "").is_ok()
+            && (parties(write).is_empty() || self.may_read(&[F::BirthName, F::BirthDate], "").is_ok())
     }
 }
 

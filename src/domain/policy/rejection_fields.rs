@@ -129,7 +129,7 @@ fn event_rejection_fields(event: &Event) -> &'static [F] {
         Some(Life::Marriage(_)) => {
             &[F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations, F::MaritalStatus]
         }
-        Some(Life::Divorce(_)) => {
+        Some(Life::Divorce(_) | Life::SpouseDeath(_)) => {
             &[F::BirthName, F::PhysicalStatus, F::Relations, F::ResidenceFileNo, F::MaritalStatus]
         }
         Some(Life::Move(it)) if it.kind() == ResidenceKind::Permanent && it.since.is_some() => {

@@ -29,7 +29,9 @@ pub fn needs_of(write: &Write) -> Option<Operation> {
         Kind::Event(event) => match event.event.as_ref()? {
             Life::Birth(_) => Operation::Birth,
             Life::Death(_) | Life::AnnulDeath(_) => Operation::Death,
-            Life::Marriage(_) | Life::Divorce(_) | Life::AnnulMarriage(_) => Operation::Marriage,
+            Life::Marriage(_) | Life::Divorce(_) | Life::SpouseDeath(_) | Life::AnnulMarriage(_) => {
+                Operation::Marriage
+            }
             Life::Move(_) => Operation::Move,
             Life::Correction(_) => Operation::Correction,
             Life::Adoption(_) => Operation::Adoption,
@@ -108,6 +110,7 @@ impl Licence {
                 let paths = patch.update_mask.iter().flat_map(|mask| &mask.paths);
                 paths.filter_map(|path| fields::of_path(path)).any(imitates)
             }
+            Some(Kind::Event(event)) if event.corrects != 0 => self.approvals.has(Operation::Annulment),
             Some(Kind::Event(event)) => match &event.event {
                 Some(Life::Correction(it)) if it.new_personal_id.is_some() || !it.personal_id.is_empty() => {
                     imitates(PersonField::PersonalId)
@@ -121,6 +124,11 @@ impl Licence {
             _ => false,
         };
         is_equivalent || needs_of(write).is_some_and(|operation| self.approvals.has(operation))
+    }
+
+    /// Whether a write may have the effect of an annulment: either that needs no approval, or the write does too.
+    pub(crate) fn may_undo(&self, write: &Write) -> bool {
+        !self.approvals.has(Operation::Annulment) || self.needs_approval(write)
     }
 
     /// Like [`Licence::may_do`], for a write that is to be applied at once.
@@ -196,6 +204,9 @@ impl Licence {
 
     /// Checks what an event needs besides its operation: the field that a patch would write, and the history to number a fact.
     fn may_change_facts(&self, event: &Event, at: &str) -> Result<(), Rejection> {
+        if event.corrects != 0 {
+            self.may(Operation::History, &joined(at, "corrects"))?;
+        }
         let kind = match &event.event {
             Some(Life::NationalityChange(_)) => FactKind::Nationality,
             Some(Life::AnnulFact(annul)) => {

@@ -7,7 +7,7 @@ use dancu_proto::store::PersonRow;
 use super::Month;
 use super::population::known;
 use super::table::Cell;
-use crate::facts::{is_valid, revision};
+use crate::facts::{is_valid, merged_at, revision};
 use crate::feed::PersonChange;
 use crate::units::Territory;
 
@@ -15,9 +15,11 @@ use crate::units::Territory;
 pub(super) fn differences(change: &PersonChange) -> Vec<(Cell, i64)> {
     let (Some(before), after) = (&change.before, &change.after) else { return Vec::new() };
     let written = after.person.as_ref().map_or(0, |person| person.record_revision);
+    let annulled = after.annuls.as_ref().map_or(0, |it| it.revision);
     // An old fact that only one version has was dropped or is hidden. Its event still happened.
     let is_in = |row: &PersonRow, fact: &Fact| {
         [0, written].contains(&revision(fact))
+            || (merged_at(fact) != 0 && [written, annulled].contains(&merged_at(fact)))
             || row.facts.iter().any(|it| (it.kind, it.number) == (fact.kind, fact.number))
     };
     let count = |row: &PersonRow, other: &PersonRow, people: i64| -> Vec<_> {

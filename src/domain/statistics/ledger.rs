@@ -79,6 +79,7 @@ fn without_recorded_facts(step: Option<Step>, kind: FactKind, row: &PersonRow) -
         // A merge takes the record out of the counts, and its annulment brings it back.
         _ if is_last
             && (is_merged(after)
+                || facts::merged_at(opening) == after.record_revision
                 || row.annuls.as_ref().is_some_and(|it| it.kind() == AnnulledKind::Merge)) =>
         {
             step

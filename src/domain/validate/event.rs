@@ -12,12 +12,19 @@ use dancu_proto::registry::{
 use super::parts::{new_personal_id, new_record, optional_key, required_date};
 use super::person::{nationalities, related_person_in};
 use super::request::key_in;
-use super::{Checked, NATIONALITIES, address, annulment, as_reason, one_to, period, provenance, refuse};
+use super::{
+    Checked, NATIONALITIES, address, annulment, as_reason, at_most_chars, at_most_items, one_to, period,
+    provenance, refuse,
+};
 use crate::date;
 use crate::level::{has_current_rules, needs_facts};
+use crate::policy::outsiders::is_key_of;
+use crate::policy::refusal::named_in_event;
 
 /// The maximum number of people in one move.
 pub const MOVERS: usize = 32;
+/// The maximum length of a party's name.
+const PARTY_NAME_CHARS: usize = 300;
 
 /// Checks an event, except for the record of a child in it. `level` is the cluster version.
 pub(super) fn event(event: &Event, level: u32) -> Checked {
@@ -41,8 +48,46 @@ pub(super) fn event(event: &Event, level: u32) -> Checked {
         Some(Kind::Recognition(r)) => recognition(r, level),
         Some(Kind::NationalityChange(n)) => nationality_change(n, level),
         Some(Kind::Deregistration(d)) => deregistration(d, level),
+        Some(Kind::SpouseDeath(d)) => key_in(d.person.as_ref(), "spouse_death.person", level)
+            .and(required_date(d.on.as_ref(), "spouse_death.on").map(drop)),
     }?;
+    let is_correctable = match &event.event {
+        Some(Kind::Move(change)) => change.kind() != ResidenceKind::Current,
+        kind => matches!(
+            kind,
+            Some(
+                Kind::Death(_)
+                    | Kind::Marriage(_)
+                    | Kind::Divorce(_)
+                    | Kind::SpouseDeath(_)
+                    | Kind::NationalityChange(_)
+                    | Kind::Deregistration(_)
+            )
+        ),
+    };
+    if event.corrects != 0 && !is_correctable {
+        return refuse(ErrorReason::FieldInvalid, "corrects", api::CORRECTS_UNSUPPORTED);
+    }
+    if has_current_rules(level) {
+        parties(event)?;
+    }
     event.source.as_ref().map_or(Ok(()), |source| provenance(source, "source"))
+}
+
+fn parties(event: &Event) -> Checked {
+    at_most_items(event.parties.len(), MOVERS, "parties")?;
+    for (i, party) in event.parties.iter().enumerate() {
+        let field = |name| format!("parties[{i}].{name}");
+        if !named_in_event(event).iter().any(|(_, key)| is_key_of(key, party)) {
+            return refuse(ErrorReason::FieldInvalid, &field("personal_id"), api::PARTY_NOT_NAMED);
+        }
+        if party.name.trim().is_empty() {
+            return refuse(ErrorReason::FieldInvalid, &field("name"), api::REQUIRED);
+        }
+        at_most_chars(&party.name, PARTY_NAME_CHARS, || field("name"))?;
+        required_date(party.birth_date.as_ref(), &field("birth_date"))?;
+    }
+    Ok(())
 }
 
 fn birth(birth: &Birth, level: u32) -> Checked {
@@ -159,7 +204,7 @@ fn adoption(adoption: &Adoption, level: u32) -> Checked {
     if adoption.mother.is_none() && adoption.father.is_none() {
         return refuse(ErrorReason::FieldInvalid, "adoption.mother", api::ADOPTION_PARENT_REQUIRED);
     }
-    Ok(())
+    adoption.on.iter().try_for_each(|on| required_date(Some(on), "adoption.on").map(drop))
 }
 
 fn recognition(recognition: &Recognition, level: u32) -> Checked {

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use dancu_domain::level::{self, CHANGES, HIGHEST, LOWEST};
 use dancu_messages::api;
-use dancu_proto::cluster::{HoldLevelResponse, LevelStatus, Member};
+use dancu_proto::cluster::{HoldLevelResponse, LevelStatus};
 use dancu_proto::error::reject;
 use dancu_proto::peer::AdoptResponse;
 use dancu_proto::registry::ErrorReason;

@@ -111,6 +111,7 @@ pub(crate) fn kind_name(kind: WriteKind) -> Text {
         WriteKind::AnnulFact => m::WRITE_KIND_ANNUL_FACT,
         WriteKind::Recognition => m::WRITE_KIND_RECOGNITION,
         WriteKind::NationalityChange => m::WRITE_KIND_NATIONALITY_CHANGE,
+        WriteKind::SpouseDeath => m::WRITE_KIND_SPOUSE_DEATH,
         WriteKind::Deregistration => m::WRITE_KIND_DEREGISTRATION,
         WriteKind::ChangeRequest => m::WRITE_KIND_CHANGE_REQUEST,
         WriteKind::Unspecified => m::WRITE_KIND_UNSPECIFIED,

@@ -266,7 +266,7 @@ fn event() -> impl Strategy<Value = Event> {
     );
     let adoption =
         (key(), key(), key(), option::of(name())).prop_map(|(child, mother, father, birth_name)| {
-            Life::Adoption(Adoption { child, mother, father, birth_name })
+            Life::Adoption(Adoption { child, mother, father, birth_name, ..Adoption::default() })
         });
     let kinds = prop_oneof![
         birth.boxed(),
@@ -278,7 +278,11 @@ fn event() -> impl Strategy<Value = Event> {
         adoption.boxed(),
         annulment().boxed()
     ];
-    (kinds, option::of(provenance())).prop_map(|(event, source)| Event { event: Some(event), source })
+    (kinds, option::of(provenance())).prop_map(|(event, source)| Event {
+        event: Some(event),
+        source,
+        ..Event::default()
+    })
 }
 
 proptest! {

@@ -139,11 +139,13 @@ impl Events {
         let father = husband.filter(|_| self.random.percent(90)).unwrap_or_else(|| {
             self.pick(|known| known.gender == Gender::Male && known.in_use() && known.born.year < 1990)
         });
-        let child = self.person(year, 18..45);
+        let mut child = self.person(year, 18..45);
         let new_personal_id =
             (child.birth_date.is_some_and(|born| born.year < FUTURE) && self.random.percent(70)).then(made);
         let mother = self.random.percent(95).then(|| key(mother));
         let father = self.random.percent(80).then(|| key(father));
+        // The default depends on the clock, which the model does not have.
+        child.set_marital_status(dancu_proto::registry::MaritalStatus::NeverMarried);
         event(Life::Birth(Birth { child: Some(child), new_personal_id, mother, father }))
     }
 
@@ -168,7 +170,7 @@ impl Events {
     fn divorce(&mut self) -> Kind {
         let one = self.pick(|known| known.spouse.is_some() && known.in_use());
         let other = self.known(one).spouse.unwrap_or_else(|| 1 + self.random.below(self.world.people()));
-        let on = Some(self.day(self.known(one).born.year, 20..70));
+        let on = Some(self.day(self.known(one).married_on.unwrap_or(self.known(one).born).year - 2, 0..30));
         event(Life::Divorce(Divorce { one: Some(key(one)), other: Some(key(other)), on }))
     }
 
@@ -283,7 +285,13 @@ impl Events {
         let mother = (both != 1).then(|| key(self.pick(|known| grown(known, Gender::Female))));
         let father = (both != 0).then(|| key(self.pick(|known| grown(known, Gender::Male))));
         let birth_name = self.random.percent(30).then(|| random_name(&mut self.random, Gender::Male));
-        event(Life::Adoption(Adoption { child: Some(key(child)), mother, father, birth_name }))
+        event(Life::Adoption(Adoption {
+            child: Some(key(child)),
+            mother,
+            father,
+            birth_name,
+            ..Adoption::default()
+        }))
     }
 
     fn merge(&mut self) -> Kind {
@@ -392,7 +400,7 @@ fn type_of(number: &str) -> i32 {
 }
 
 fn event(event: Life) -> Kind {
-    Kind::Event(Event { event: Some(event), source: None }.into())
+    Kind::Event(Event { event: Some(event), ..Event::default() }.into())
 }
 
 fn key(uid: u64) -> PersonKey {

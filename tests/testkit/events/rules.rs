@@ -42,7 +42,10 @@ pub(super) fn decide(world: &World, write: &Write) -> Option<(u64, BTreeMap<u64,
             | Life::AnnulFact(_)
             | Life::RevivePersonalId(_) => None,
             // Never generated: earlier cluster versions do not know them.
-            Life::Recognition(_) | Life::NationalityChange(_) | Life::Deregistration(_) => None,
+            Life::Recognition(_)
+            | Life::NationalityChange(_)
+            | Life::Deregistration(_)
+            | Life::SpouseDeath(_) => None,
         },
         Kind::SetStatus(s) => {
             let uid = d.find(s.key.as_ref())?;
@@ -69,8 +72,8 @@ pub(super) fn decide(world: &World, write: &Write) -> Option<(u64, BTreeMap<u64,
     drafts.finish()
 }
 
-/// Whether the outcome of a write may differ between cluster versions with and without facts. The model describes what both have in
-/// common, because it is also run against clusters that are being upgraded. `domain::command::tests::timelines` covers the rest.
+/// Whether the outcome of a write depends on a person's past. The model has no timelines, so
+/// `domain::command::tests::village` covers these writes.
 pub(super) fn depends_on_facts(world: &World, write: &Write) -> bool {
     let known = |key: &Option<PersonKey>| {
         let mut drafts = Drafts::new(world);
@@ -126,6 +129,7 @@ pub(super) fn past(day: &PartialDate) -> Option<()> {
 
 fn birth(d: &mut Drafts<'_>, birth: &Birth) -> Option<()> {
     let child = d.add(birth.child.as_ref()?)?;
+    d.edit(child).marital = MaritalStatus::NeverMarried;
     let born = d.get(child).born;
     if birth.mother.is_some() {
         let mother = parent(d, child, birth.mother.as_ref(), Gender::Female)?;
@@ -232,6 +236,7 @@ fn marriage(d: &mut Drafts<'_>, marriage: &Marriage) -> Option<()> {
 fn divorce(d: &mut Drafts<'_>, divorce: &Divorce) -> Option<()> {
     past(&divorce.on?)?;
     let (one, other) = (d.name(divorce.one.as_ref())?, d.find(divorce.other.as_ref())?);
+    (!surely_before(&divorce.on?, &d.get(one).married_on?)).then_some(())?;
     (d.get(one).spouse == Some(other)).then(|| end_marriage(d, one, divorce.on.unwrap_or_default()))?;
     for (uid, head) in [(one, other), (other, one)] {
         let is_head = d.get(head).role == HouseholdRole::Head && d.get(head).file == d.get(uid).file;
@@ -265,6 +270,7 @@ fn moves(d: &mut Drafts<'_>, change: &Move) -> Option<()> {
                 if !before.current.is_empty() && before.current == before.permanent {
                     known.current.clone_from(detail);
                 }
+                known.has_moved |= known.permanent != *detail;
                 known.permanent.clone_from(detail);
                 let headed = (before.role == HouseholdRole::Head).then_some(&before.file);
                 if known.role == HouseholdRole::Head && headed != Some(&known.file) {
@@ -382,6 +388,16 @@ fn merge(d: &mut Drafts<'_>, merge: &MergePersons) -> Option<()> {
         (!known.is_dead()).then_some(())?;
         known.marital = MaritalStatus::Married;
         known.married_on = known.married_on.or(gone.married_on);
+    }
+    if gone.has_moved && !known.has_moved {
+        (known.permanent, known.has_moved) = (gone.permanent, true);
+        if !known.is_dead() {
+            (known.file, known.role) = (gone.file, gone.role);
+        }
+    }
+    known.temporary.extend(gone.temporary);
+    if known.marital == MaritalStatus::Unspecified {
+        known.marital = gone.marital;
     }
     known.cancelled.extend(gone.id.into_iter().chain(gone.cancelled));
     known.old_ids.extend(gone.old_ids);

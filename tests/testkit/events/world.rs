@@ -36,6 +36,8 @@ pub struct Known {
     pub(super) file: String,
     pub(super) role: HouseholdRole,
     pub(super) permanent: String,
+    /// Whether a move has dated the permanent residence. All moves are of the same day.
+    pub(super) has_moved: bool,
     pub(super) current: String,
     pub(super) temporary: BTreeSet<String>,
     pub(super) credentials: BTreeMap<String, Paper>,

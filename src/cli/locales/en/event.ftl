@@ -8,4 +8,4 @@ event-check-impossible = NOT CHECKED: the cluster could not apply its rules, and
 
 ## A scanned card in place of a number
 
-event-card-unchecked = { $field }: only the number was taken from the scanned card. The card itself was NOT checked, and may be replaced or show other details; check it with `dancu credential verify --qr`
+event-card-unchecked = { $field }: the scanned card only identifies the person. The card itself was NOT checked, and may be replaced or show other details; check it with `dancu credential verify --qr`

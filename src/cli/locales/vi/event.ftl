@@ -8,4 +8,4 @@ event-check-impossible = CHƯA KIỂM TRA: cụm không áp dụng được các
 
 ## A scanned card in place of a number
 
-event-card-unchecked = { $field }: chỉ lấy số định danh từ thẻ vừa quét. CHƯA kiểm tra thẻ; thẻ có thể đã bị thay thế hoặc ghi thông tin khác. Hãy kiểm tra bằng `dancu credential verify --qr`
+event-card-unchecked = { $field }: thẻ vừa quét chỉ dùng để xác định người. CHƯA kiểm tra thẻ; thẻ có thể đã bị thay thế hoặc ghi thông tin khác. Hãy kiểm tra bằng `dancu credential verify --qr`

@@ -43,6 +43,7 @@ const EVENTS: &str = r#"  {"birth": {"child": {"birth_name": {"family": "Nguyễ
   {"adoption": {"child": {"person_uid": 9}, "mother": {"person_uid": 7}}}
   {"recognition": {"child": {"person_uid": 9}, "father": {"person_uid": 8}, "on": "2026-01-31"}}
   {"nationality_change": {"person": {"person_uid": 7}, "nationalities": ["KR"], "on": "2026-01-31"}}
+  {"spouse_death": {"person": {"person_uid": 7}, "on": "2026-01-31"}}
   {"deregistration": {"person": {"person_uid": 7}, "on": "2026-01-31",
                       "grounds": {"reason": "settled abroad", "legal_basis": "QĐ 16/2026/QĐ-CA"}}}"#;
 

@@ -62,7 +62,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// Returns a warning for each scanned card, because only its number is used.
+    /// Returns a warning for each scanned card, because its validity is not checked.
     pub fn card_warnings(&self) -> Vec<String> {
         self.scanned.iter().map(|part| localize(m::EventCardUnchecked { field: tr(part.label) })).collect()
     }

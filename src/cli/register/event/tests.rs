@@ -281,6 +281,7 @@ fn forms_have_every_option_and_make_the_events_of_the_command_line() {
                 // In a move, a household requires a role.
                 ("role", "move") => false,
                 ("mother", "annul-parent") => true,
+                ("nationality", "marriage") => excluded.contains(&"unregistered"),
                 _ => excluded.contains(&name),
             };
             let own = |(name, _): &&(&str, &str)| form.field(name).is_some() && !is_excluded(name);
@@ -409,7 +410,7 @@ fn examples_of_the_help_are_valid_events() {
         assert!(Change::Event(event.into()).checked().is_ok(), "{text}");
         kinds += 1;
     }
-    assert_eq!(kinds, 15);
+    assert_eq!(kinds, 16);
 }
 
 #[test]

@@ -10,6 +10,35 @@ use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
 use clap::{Arg, Command, ValueEnum};
 use dancu_proto::registry::Doubt;
 
+const OF_MARRIAGE: &[Doubt] = &[
+    Doubt::EndedMarriage,
+    Doubt::MarriedAlready,
+    Doubt::EarlierMarriage,
+    Doubt::MarriageRecorded,
+    Doubt::UnendedMarriage,
+    Doubt::EventDate,
+    Doubt::AnnulledBefore,
+    Doubt::CorrectedBefore,
+    Doubt::PartyRegistered,
+    Doubt::CitizenUnregistered,
+];
+const OF_MOVE: &[Doubt] = &[
+    Doubt::HouseholdAddress,
+    Doubt::HeadLeaves,
+    Doubt::LeavesHousehold,
+    Doubt::NoHead,
+    Doubt::TemporaryTerm,
+    Doubt::FormerUnit,
+    Doubt::EventDate,
+    Doubt::EarlierFact,
+    Doubt::OlderThanRecord,
+    Doubt::AnnulledBefore,
+    Doubt::ActCorrected,
+    Doubt::SimilarAct,
+    Doubt::FormerAddress,
+    Doubt::CorrectedBefore,
+];
+
 /// The warnings of a kind of event. Kinds that are not listed raise none.
 fn raised_by(kind: &str) -> &'static [Doubt] {
     use Doubt as D;
@@ -24,33 +53,22 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::NoNationality,
             D::NoResidence,
         ],
-        "death" => &[D::EventDate, D::HeadLeaves, D::AnnulledBefore],
-        "divorce" => &[D::EventDate, D::OlderThanRecord, D::AnnulledBefore],
-        "marriage" => &[
-            D::EndedMarriage,
-            D::MarriedAlready,
-            D::EarlierMarriage,
-            D::MarriageRecorded,
-            D::UnendedMarriage,
-            D::EventDate,
+        "death" => &[D::EventDate, D::HeadLeaves, D::AnnulledBefore, D::ActCorrected, D::CorrectedBefore],
+        "divorce" => &[D::EventDate, D::OlderThanRecord, D::AnnulledBefore, D::ActCorrected],
+        "marriage" => OF_MARRIAGE,
+        "widow" => &[D::AnnulledBefore, D::ActCorrected],
+        "adoption" => &[
+            D::ParentAge,
+            D::AdopterAge,
+            D::MotherReplaced,
+            D::FatherReplaced,
+            D::AdoptersNotMarried,
             D::AnnulledBefore,
+            D::CorrectedBefore,
+            D::ActCorrected,
         ],
-        "adoption" => {
-            &[D::ParentAge, D::AdopterAge, D::MotherReplaced, D::FatherReplaced, D::AdoptersNotMarried]
-        }
-        "move" => &[
-            D::HouseholdAddress,
-            D::HeadLeaves,
-            D::LeavesHousehold,
-            D::NoHead,
-            D::TemporaryTerm,
-            D::FormerUnit,
-            D::EventDate,
-            D::EarlierFact,
-            D::OlderThanRecord,
-            D::AnnulledBefore,
-        ],
-        "correct" => &[D::ParentAge, D::BirthInterval],
+        "move" => OF_MOVE,
+        "correct" => &[D::ParentAge, D::BirthInterval, D::EventDate],
         // The surviving record takes over the duplicate's parents and children.
         "merge" => &[
             D::BirthDate,
@@ -61,13 +79,29 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::ValuesDropped,
             D::MaritalStatusDropped,
             D::NationalityDropped,
+            D::EndsMarriage,
         ],
-        "recognize" => &[D::ParentAge, D::MotherReplaced, D::FatherReplaced, D::AnnulledBefore],
-        "nationality" => &[D::EarlierFact, D::OlderThanRecord, D::AnnulledBefore],
-        "deregister" => &[D::HeadLeaves, D::EarlierFact, D::OlderThanRecord, D::AnnulledBefore],
+        "recognize" => &[
+            D::ParentAge,
+            D::MotherReplaced,
+            D::FatherReplaced,
+            D::AnnulledBefore,
+            D::ActCorrected,
+            D::CorrectedBefore,
+        ],
+        "nationality" => &[
+            D::EarlierFact,
+            D::OlderThanRecord,
+            D::AnnulledBefore,
+            D::ActCorrected,
+            D::SimilarAct,
+            D::CorrectedBefore,
+            D::EventDate,
+        ],
+        "deregister" => &[D::HeadLeaves, D::EarlierFact, D::OlderThanRecord, D::AnnulledBefore, D::EventDate],
         "annul-death" | "annul-divorce" => &[D::LaterMarriage],
-        "annul-move" => &[D::LaterChanges],
-        "annul-fact" => &[D::LaterMarriage, D::LaterChanges],
+        "annul-move" => &[D::LaterChanges, D::HeadLeaves],
+        "annul-fact" => &[D::LaterMarriage, D::LaterChanges, D::HeadLeaves],
         "annul-merge" => &[D::LaterChanges, D::LaterDeath],
         _ => &[],
     }

@@ -1,12 +1,15 @@
 //! Annuls any fact: selects it, marks it, and undoes what followed from it. Deaths and relatives have files of their own.
 
+use std::collections::BTreeSet;
+
 use dancu_messages::api;
 use dancu_proto::registry::{
-    AnnulFact, AnnulledKind, Doubt, EndCause, ErrorReason, Fact, FactKind, HouseholdReturn, WriteKind,
+    AnnulFact, AnnulledKind, Doubt, ErrorReason, Fact, FactKind, HouseholdReturn, HouseholdRole, WriteKind,
 };
 
 use super::{annulment, death, family, household};
-use crate::command::events::nationality;
+use crate::command::rules::household::{has_head, members};
+use crate::command::rules::{citizenship, couple};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::history::resolve_merges;
 use crate::command::view::{Step, Stop, View};
@@ -47,7 +50,7 @@ pub(crate) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulFac
         FactKind::PermanentResidence => void_residence(people, (uid, position), annul.household.as_ref()),
         FactKind::Nationality => {
             mark(people, uid, position);
-            nationality::revoke_cards(people, uid);
+            citizenship::revoke_cards(people, uid);
             Ok(())
         }
         FactKind::TemporaryResidence | FactKind::MaritalStatus | FactKind::Unspecified => {
@@ -81,8 +84,8 @@ fn select<V: View>(
             number => fact.number == number,
         };
         if fits && (relative.is_none() || relative == Some(resolve_merges(people.view, fact.other_uid)?)) {
-            let is_divorced = annul.divorce && fact.ends.iter().any(|end| end.cause() == EndCause::Divorce);
-            candidates.push(((is_divorced, fact.number), position));
+            let is_divorced = annul.divorce && fact.ends.iter().any(couple::is_dissolution);
+            candidates.push(((is_divorced, facts::revision(fact), fact.number), position));
         }
     }
     Ok(candidates.into_iter().max().map(|(_, position)| position))
@@ -125,7 +128,18 @@ fn void_residence<V: View>(
     if is_elsewhere || fact.residence_file_no != before.residence_file_no {
         household::restore_roles(people, &fact.residence_file_no, revision, PERSON)?;
     }
-    if is_elsewhere { enter_household(people, uid, revision, how, EVENT) } else { Ok(()) }
+    if !is_elsewhere {
+        return Ok(());
+    }
+    let left = &before.residence_file_no;
+    if before.household_role() == HouseholdRole::Head
+        && members(people, left)?.len() > 1
+        && !has_head(people, left, &BTreeSet::new())?
+        && people.may_warn(&[])
+    {
+        people.doubts.push((Doubt::HeadLeaves, PERSON));
+    }
+    enter_household(people, uid, revision, how, EVENT)
 }
 
 /// Checks the household that a drafted person has got back, and which may have changed since they left it at `revision`.

@@ -3,7 +3,7 @@
 use dancu_messages::api;
 use dancu_proto::registry::{
     AnnulMarriage, AnnulledKind, CredentialStatus, CredentialType, Doubt, EndCause, ErrorReason, Fact,
-    FactEnd, FactKind, FactSource, RelatedPerson,
+    FactKind, FactSource, RelatedPerson,
 };
 
 use super::fact::PERSON;
@@ -12,7 +12,7 @@ use crate::command::rules::couple;
 use crate::command::rules::couple::is_stated_spouse;
 use crate::command::rules::household::part;
 use crate::command::transaction::drafts::Drafts;
-use crate::command::transaction::history::resolve_merges;
+use crate::command::transaction::history::{self, resolve_merges};
 use crate::command::transaction::links::is_link;
 use crate::command::transaction::versions;
 use crate::command::view::{Step, Stop, View};
@@ -34,7 +34,7 @@ pub(crate) fn annul_marriage<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a
             // An imported marriage must be annulled by its number.
             None => other.is_none() && facts::revision(fact) > 0,
         };
-        last = last.max(fits.then_some((fact.number, position)));
+        last = last.max(fits.then_some(((facts::revision(fact), fact.number), position)));
     }
     match last {
         Some((_, position)) if facts::is_valid(&all[position]) => void_marriage(people, one, position, OTHER),
@@ -70,7 +70,7 @@ pub(crate) fn void_marriage<V: View>(
     let mut revision = 0;
     for &(uid, position) in &both {
         let all = people.facts(uid);
-        revoke_certificates(people, uid, &all, position);
+        revoke_certificates(people, uid, &all, position)?;
         people.change_facts(uid, |all, source| void(all, position, source));
         revision = revision.max(facts::revision(&all[position]));
         // Only the history knows the status from before a marriage that precedes the facts.
@@ -104,15 +104,30 @@ pub(crate) fn void_marriage<V: View>(
     Ok(())
 }
 
-/// Revokes the marriage certificates of a drafted person that belong to a marriage, judged by their issue dates.
-fn revoke_certificates<V: View>(people: &mut Drafts<'_, V>, uid: u64, all: &[Fact], position: usize) {
+/// Revokes the marriage certificates of a drafted person that belong to a marriage, judged by their issue dates. One without a date
+/// belongs to the marriage that was recorded last before it.
+fn revoke_certificates<V: View>(
+    people: &mut Drafts<'_, V>,
+    uid: u64,
+    all: &[Fact],
+    position: usize,
+) -> Step<V> {
     let marriages = || facts::valid(all, FactKind::Marriage);
+    let mut before = Vec::new();
+    for (_, marriage) in marriages() {
+        before.push(history::before(people.view, uid, facts::revision(marriage))?.unwrap_or_default());
+    }
     for certificate in &mut people.edit(uid).credentials {
         let of = match certificate.issued_on {
             Some(issued) => {
                 marriages().rfind(|(_, it)| !facts::begins_after(it, &issued)).or(marriages().next())
             }
-            None => marriages().next().filter(|_| marriages().count() == 1),
+            None => {
+                let earlier = marriages()
+                    .zip(&before)
+                    .filter(|(_, then)| then.credential(certificate.r#type, &certificate.number).is_none());
+                earlier.map(|(it, _)| it).max_by_key(|(_, it)| facts::revision(it)).or(marriages().next())
+            }
         };
         if certificate.r#type() == CredentialType::MarriageCertificate
             && of.is_some_and(|(of, _)| of == position)
@@ -120,11 +135,12 @@ fn revoke_certificates<V: View>(people: &mut Drafts<'_, V>, uid: u64, all: &[Fac
             (certificate.status, certificate.status_since) = (CredentialStatus::Revoked.into(), None);
         }
     }
+    Ok(())
 }
 
 /// Annuls the divorce that ended a marriage of a drafted person.
 pub(crate) fn annul_divorce<V: View>(people: &mut Drafts<'_, V>, uid: u64, position: usize) -> Step<V> {
-    let is_divorce = |end: &FactEnd| end.cause() == EndCause::Divorce;
+    let is_divorce = couple::is_dissolution;
     let Some(divorce) = people.facts(uid).swap_remove(position).ends.into_iter().rfind(is_divorce) else {
         return Stop::rejected(ErrorReason::EventConflict, PERSON, api::ANNUL_DIVORCE_NOT_RECORDED);
     };
@@ -135,7 +151,10 @@ pub(crate) fn annul_divorce<V: View>(people: &mut Drafts<'_, V>, uid: u64, posit
     people.annuls = annulment(AnnulledKind::Fact, revision, people.grounds);
     for (uid, position) in holders(people, uid, position, PERSON)? {
         people.change_facts(uid, |all, source| {
-            let ends = all[position].ends.iter_mut().filter(|end| is_divorce(end) && end.annulled.is_none());
+            let ends = all[position]
+                .ends
+                .iter_mut()
+                .filter(|end| is_divorce(end) && end.on == divorce.on && end.annulled.is_none());
             ends.for_each(|end| end.annulled = Some(source.clone()));
         });
         household::restore_role(people, uid, revision);

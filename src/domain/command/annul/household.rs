@@ -27,8 +27,11 @@ pub(crate) fn rejoin<V: View>(
         return Ok(());
     }
     let members = members(people, file)?;
+    // The survivor of an annulled merge has kept the duplicate's place.
+    let hands_over =
+        |uid: &u64| people.drafts().get(uid).is_some_and(|draft| draft.after.residence_file_no != *file);
     // An empty residence file still belongs to its last household.
-    let (mut head, mut known) = (None, members.is_empty());
+    let (mut head, mut known) = (None, members.is_empty() || members.iter().any(hands_over));
     for member in members {
         let now = people.record(member)?.unwrap_or_default();
         let is_head = now.household_role() == HouseholdRole::Head && now.residence_file_no == *file;

@@ -9,12 +9,13 @@ use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AnnulMerge, AnnulledKind, Doubt, ErrorReason, Fact, MaritalStatus, Person, PersonKey, Rejection,
-    RelationKind, Standing,
+    AnnulMerge, AnnulledKind, Doubt, EndCause, ErrorReason, Fact, FactEnd, FactKind, MaritalStatus, Person,
+    PersonKey, Rejection, RelationKind, Standing,
 };
 
 use super::{annulment, household};
 use crate::command::rules::household::part;
+use crate::command::rules::{citizenship, couple};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::links::{
     date_marriage, has_link, is_link, is_single, link, relation, relink, unlink,
@@ -77,18 +78,82 @@ pub(crate) fn annul<V: View>(people: &mut Drafts<'_, V>, annul: &AnnulMerge) -> 
     person.merged_into = 0;
     person.eid_account.clone_from(&then.eid_account);
     numbers(people, &two)?;
-    links(people, &two)?;
-    marital_status(people, &two)?;
-    if people.has_current_rules() {
-        // The record no longer shows a marriage that came with the duplicate and has ended since.
-        people.change_facts(survivor, |all, source| {
-            let is_theirs = |it: &&mut Fact| {
-                facts::revision(it) == merged_at && !it.ends.is_empty() && facts::is_valid(it)
-            };
-            all.iter_mut().filter(is_theirs).for_each(|it| it.annulled = Some(source.clone()));
-        });
+    let spouses = if people.has_current_rules() { separate(people, &two, merged_at)? } else { Vec::new() };
+    links(people, &two, &spouses)?;
+    if spouses.is_empty() {
+        marital_status(people, &two)?;
     }
-    household::rejoin(people, duplicate, (&then, merged_at), annul.household.as_ref(), "annul_merge")
+    household::rejoin(people, duplicate, (&then, merged_at), annul.household.as_ref(), "annul_merge")?;
+    if people.has_current_rules() {
+        for uid in [duplicate, survivor] {
+            couple::settle(people, uid, DUPLICATE)?;
+        }
+    }
+    Ok(())
+}
+
+/// Takes the duplicate's facts from the survivor, and returns them to the duplicate as they are now. The result has the uids of the
+/// spouses in those facts, whose links are then complete.
+fn separate<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>, merged_at: u64) -> Step<V, Vec<u64>> {
+    let (row, mut spouses) = (people.row(two.duplicate).unwrap_or_default(), Vec::new());
+    let mut theirs = facts::of(&row.facts, two.then, facts::opened_at(&row));
+    // Before cluster version 6, a merge recorded the duplicate's marriage as a new fact.
+    let is_moved = |it: &Fact| it.kind() == FactKind::Marriage && facts::revision(it) == merged_at;
+    let is_theirs = |it: &Fact| facts::merged_at(it) == merged_at || is_moved(it);
+    for fact in
+        people.facts(two.survivor).into_iter().filter(|it| is_theirs(it) && it.kind() != FactKind::Parentage)
+    {
+        let mut originals = Vec::new();
+        for (position, it) in theirs.iter().enumerate().filter(|(_, it)| it.kind == fact.kind) {
+            let is_same_act = if is_moved(&fact) {
+                facts::is_shown(&theirs, it)
+            } else {
+                facts::revision(it) == facts::revision(&fact)
+            };
+            if is_same_act && people.survivor(it.other_uid)? == people.survivor(fact.other_uid)? {
+                originals.push(position);
+            }
+        }
+        let [position] = originals[..] else { continue };
+        if let Some((spouse, at)) =
+            couple::counterpart(people, two.survivor, &fact)?.filter(|_| facts::is_valid(&fact))
+            && people.facts_of(spouse)?[at].since == fact.since
+        {
+            people.take(spouse, DUPLICATE, DUPLICATE)?;
+            people.change_facts(spouse, |all, _| couple::point_to(&mut all[at], two.duplicate));
+            part(people, two.survivor, spouse);
+        }
+        let Fact { number, recorded, undo, other_uid, .. } = theirs[position].clone();
+        spouses.extend((other_uid != 0).then_some(other_uid));
+        theirs[position] = Fact { number, recorded, undo, ..fact };
+    }
+    // A loss of nationality must give back the cards that it has revoked before it leaves.
+    people.change_facts(two.survivor, |all, source| {
+        all.iter_mut().filter(|it| is_theirs(it)).for_each(|it| it.annulled = Some(source.clone()));
+        let is_by_merge = |end: &FactEnd| {
+            end.cause() == EndCause::Replaced
+                && end.recorded.as_ref().is_some_and(|it| it.revision == merged_at)
+        };
+        if !spouses.is_empty()
+            && facts::valid(all, FactKind::Marriage).all(|(_, it)| facts::revision(it) < merged_at)
+        {
+            all.iter_mut()
+                .filter(|it| it.kind() == FactKind::Marriage)
+                .for_each(|it| it.ends.retain(|end| !is_by_merge(end)));
+        }
+    });
+    citizenship::revoke_cards(people, two.survivor);
+    people.change_facts(two.survivor, |all, _| all.retain(|it| facts::merged_at(it) != merged_at));
+    people.must_change(two.survivor);
+    people.set_facts(two.duplicate, theirs);
+    let person = people.edit(two.duplicate);
+    person.relations.retain(|it| !spouses.is_empty() && is_link(it) && is_marriage(it.kind()));
+    (person.residence_file_no, person.household_role) = Default::default();
+    Ok(spouses)
+}
+
+fn is_marriage(kind: RelationKind) -> bool {
+    matches!(kind, RelationKind::Spouse | RelationKind::SpouseUntilDeath)
 }
 
 /// Drafts the duplicate that `key` identifies. After a merge, all of the duplicate's identifiers resolve to the survivor. A
@@ -161,9 +226,11 @@ fn numbers<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> Result<
 }
 
 /// Restores the duplicate's stated relations, and its links in the records at both ends.
-fn links<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>) -> Step<V> {
+fn links<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>, spouses: &[u64]) -> Step<V> {
     let MergedPair { duplicate, survivor, .. } = *two;
-    for had in &two.then.relations {
+    for had in
+        two.then.relations.iter().filter(|it| !is_marriage(it.kind()) || !spouses.contains(&it.person_uid))
+    {
         if !is_link(had) {
             people.edit(duplicate).relations.push(had.clone());
             continue;

@@ -4,17 +4,20 @@
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    Address, Birth, Doubt, ErrorReason, Fact, FactKind, PartialDate, Person, PersonKey, Recognition,
-    Rejection, RelationKind, UnitEdition,
+    Address, Birth, Doubt, ErrorReason, Fact, FactKind, MaritalStatus, PartialDate, Person, PersonKey,
+    Recognition, Rejection, RelationKind, UnitEdition,
 };
 
 use super::inheritance;
 use crate::command::records::numbers;
-use crate::command::rules::{checks, protected_fields, spouse};
+use crate::command::rules::act::Act;
+use crate::command::rules::age::younger;
+use crate::command::rules::{checks, chronology, parties, protected_fields, spouse};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::links::{link, linked, relation, remove};
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::exists_today;
+use crate::law::WOMAN_MARRIES;
 use crate::{date, facts, units};
 
 /// Records a birth.
@@ -43,7 +46,11 @@ pub(crate) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<
     inheritance::descent(people, uid);
     inheritance::nationality(people, uid)?;
     inheritance::residence(people, uid)?;
+    let today = date::day_in_viet_nam(people.stamp.counters.time_ms);
     let child = people.edit(uid);
+    if child.marital_status() == MaritalStatus::Unspecified && younger(child, WOMAN_MARRIES, &today) {
+        child.set_marital_status(MaritalStatus::NeverMarried);
+    }
     if child.birth_registration_place.is_none() {
         child.birth_registration_place = registration_place(&child.personal_id);
     }
@@ -60,14 +67,11 @@ pub(crate) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<
     Ok(())
 }
 
-/// Records the recognition of a mother or a father. Recording it again changes nothing.
+/// Records the recognition of a mother or a father. Recording it again corrects its date.
 pub(crate) fn recognize<V: View>(people: &mut Drafts<'_, V>, recognition: &Recognition) -> Step<V> {
-    people.not_in_future(recognition.on.as_ref(), "recognition.on")?;
     let child = people.name(recognition.child.as_ref(), "recognition.child", "recognition.child")?;
     let born = people.get(child).birth_date.unwrap_or_default();
-    if recognition.on.is_some_and(|on| date::surely_before(&on, &born)) {
-        return Stop::rejected(ErrorReason::EventConflict, "recognition.on", api::DATE_BEFORE_BIRTH);
-    }
+    check_date(people, child, recognition.on.as_ref(), "recognition.on")?;
     let parents = [
         (RelationKind::Mother, recognition.mother.as_ref(), "recognition.mother"),
         (RelationKind::Father, recognition.father.as_ref(), "recognition.father"),
@@ -76,7 +80,10 @@ pub(crate) fn recognize<V: View>(people: &mut Drafts<'_, V>, recognition: &Recog
         let Some(key) = key else { continue };
         let parent = people.name(Some(key), field, field)?;
         match relation(people.get(child), kind).cloned() {
-            Some(held) if held.person_uid == parent => continue,
+            Some(held) if held.person_uid == parent => {
+                date_parentage(people, (child, parent), recognition.on, field);
+                continue;
+            }
             Some(held) if held.person_uid != 0 => {
                 return Stop::rejected(ErrorReason::EventConflict, field, api::RECOGNITION_HAS_PARENT);
             }
@@ -91,12 +98,46 @@ pub(crate) fn recognize<V: View>(people: &mut Drafts<'_, V>, recognition: &Recog
         remove(people.edit(child), kind);
         become_parent(people, child, kind, key, field)?;
         check_parent_was_alive(kind, people.get(parent), &born, field)?;
-        for (uid, other) in [(child, parent), (parent, child)] {
-            people.change_facts(uid, |all, source| {
-                let is_new = |it: &&mut Fact| it.other_uid == other && facts::revision(it) == source.revision;
-                all.iter_mut().filter(is_new).for_each(|it| it.since = recognition.on);
-            });
+        date_parentage(people, (child, parent), recognition.on, field);
+    }
+    Ok(())
+}
+
+/// Dates the present parentage of two drafted people, if an event of this kind has recorded it. They can have only one, so a second
+/// event is a correction.
+pub(crate) fn date_parentage<V: View>(
+    people: &mut Drafts<'_, V>,
+    (child, parent): (u64, u64),
+    on: Option<PartialDate>,
+    field: &'static str,
+) {
+    for (uid, other) in [(child, parent), (parent, child)].into_iter().filter(|_| on.is_some()) {
+        let all = people.facts(uid);
+        let is_meant = |it: &Fact| {
+            it.other_uid == other
+                && facts::write_of(it) == people.kind
+                && facts::is_shown(&all, it)
+                && it.since != on
+        };
+        let Some(position) = all.iter().position(is_meant) else { continue };
+        if all[position].since.is_some() {
+            Act::Correction(position).notice(people, field);
         }
+        people
+            .change_facts(uid, |all, source| facts::correct(&mut all[position], source, |it| it.since = on));
+    }
+}
+
+/// Checks that a recognition or an adoption took place between the child's birth and today.
+pub(crate) fn check_date<V: View>(
+    people: &Drafts<'_, V>,
+    child: u64,
+    on: Option<&PartialDate>,
+    field: &str,
+) -> Step<V> {
+    people.not_in_future(on, field)?;
+    if on.zip(people.get(child).birth_date).is_some_and(|(on, born)| date::surely_before(on, &born)) {
+        return Stop::rejected(ErrorReason::EventConflict, field, api::DATE_BEFORE_BIRTH);
     }
     Ok(())
 }
@@ -107,6 +148,10 @@ fn raise_warnings<V: View>(people: &mut Drafts<'_, V>, child: u64, born: &Partia
     let home = people.get(child).permanent_residence.as_ref();
     if home.is_some_and(|home| !exists_today(home, &today)) {
         people.doubts.push((Doubt::FormerUnit, "birth.child.permanent_residence"));
+    }
+    for kind in [RelationKind::Mother, RelationKind::Father] {
+        let stated = relation(people.get(child), kind).cloned().unwrap_or_default();
+        parties::warn_if_registered(people, &stated, "birth.child.relations")?;
     }
     let parent = |kind| linked(people.get(child), kind);
     let (Some(mother), Some(father)) = (parent(RelationKind::Mother), parent(RelationKind::Father)) else {
@@ -158,12 +203,7 @@ fn check_parent_was_alive(
     born: &PartialDate,
     field: &str,
 ) -> Result<(), Rejection> {
-    let died = parent.physical_status.filter(|_| parent.is_dead()).and_then(|status| status.since);
-    let Some(mut last) = died else { return Ok(()) };
-    if kind == RelationKind::Father {
-        last.year += 1;
-    }
-    if date::surely_before(&last, born) {
+    if chronology::had_died_before(kind, parent, born) {
         let detail = api::PARENT_DIED_BEFORE_BIRTH;
         return Err(reject(ErrorReason::EventConflict, field, detail));
     }

@@ -2,19 +2,29 @@
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
-use dancu_proto::registry::{Correction, ErrorReason, Gender, Person};
+use dancu_proto::registry::{Correction, ErrorReason, Gender, Person, WriteKind};
 
 use crate::command::records::numbers;
 use crate::command::rules::aliases;
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
-use crate::identifier;
+use crate::{facts, identifier};
 
 /// Records a correction. The active id is cancelled if it contradicts the corrected record (decree 70/2024/ND-CP article 11).
 /// Otherwise it is kept, for example if the gender changes from or to unknown.
 pub(crate) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correction) -> Step<V> {
     let c = correction;
     let uid = people.name(c.person.as_ref(), "correction.person", "correction")?;
+    if c.birth_date.is_some() && people.has_current_rules() {
+        let born = people.get(uid).birth_date;
+        people.change_facts(uid, |all, source| {
+            for fact in all.iter_mut().filter(|it| {
+                facts::write_of(it) == WriteKind::Birth && it.since == born && it.ends.is_empty()
+            }) {
+                facts::correct(fact, source, |it| it.since = c.birth_date);
+            }
+        });
+    }
     let person = people.edit(uid);
     if let Some(name) = &c.birth_name {
         person.birth_name = Some(name.clone());

@@ -3,6 +3,7 @@
 use dancu_messages::api;
 use dancu_proto::registry::{Death, Doubt, EidState, ErrorReason, FactKind, HouseholdRole, PersonField};
 
+use crate::command::rules::act::{self, Act, Likeness};
 use crate::command::rules::chronology::{has_activity_after, has_married_after, precedes_death};
 use crate::command::rules::{couple, household, spouse};
 use crate::command::transaction::drafts::Drafts;
@@ -22,21 +23,28 @@ pub(crate) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<
     people.not_in_future(death.on.as_ref(), "death.on")?;
     let (on, all) = (death.on.unwrap_or_default(), people.facts(uid));
     let kind = if death.missing { FactKind::Missing } else { FactKind::Death };
-    let held = facts::last(&all, kind).filter(|held| all[*held].ends.is_empty());
-    if held.is_some_and(|held| all[held].since == death.on) {
-        return Ok(());
-    }
-    if people.get(uid).is_dead() && !(death.missing && precedes_death(people.get(uid), &on)) {
+    // A second date of death is more often another person's than a correction, so it needs the document.
+    let other = if death.missing { Likeness::Adjoining } else { Likeness::Related };
+    let act = match act::identify(people, (&all, kind), |_, it| {
+        it.ends.is_empty().then_some(if it.since == death.on { Likeness::Equal } else { other })
+    })? {
+        Act::Repeat(_) => return Ok(()),
+        // A person cannot go missing again before returning.
+        Act::New { similar: Some(position) } if death.missing => Act::Correction(position),
+        act => act,
+    };
+    if people.get(uid).is_dead()
+        && (death.missing || act.held().is_none())
+        && !(death.missing && precedes_death(people.get(uid), &on))
+    {
         return Stop::rejected(ErrorReason::EventConflict, PERSON, api::DEATH_ALREADY_RECORDED);
     }
     if people.get(uid).birth_date.is_some_and(|born| surely_before(&on, &born)) {
         return Stop::rejected(ErrorReason::EventConflict, "death.on", api::DATE_BEFORE_BIRTH);
     }
+    act.notice(people, "death.on");
     if death.missing {
-        people.change_facts(uid, |all, source| match held {
-            Some(held) => facts::correct(&mut all[held], source, |it| it.since = death.on),
-            None => drop(facts::record(all, facts::new(kind, death.on), source)),
-        });
+        act::store(people, uid, act, facts::new(kind, death.on), "death.on");
         return Ok(());
     }
     if has_married_after(&all, &on) || has_activity_after(people, uid, &on)? {
@@ -44,15 +52,15 @@ pub(crate) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<
     }
     warn_if_head_leaves(people, uid, PERSON)?;
     // The household may be needed to find the spouse, so this comes first.
-    if let Some(spouse) = spouse::registered(people, people.get(uid))? {
+    if let Some(spouse) = spouse::registered(people, people.get(uid))?.filter(|_| act.held().is_none()) {
         couple::pair(people, uid, spouse, PERSON)?;
     }
-    people.change_facts(uid, |all, source| facts::record(all, facts::new(kind, death.on), source));
+    act::store(people, uid, act, facts::new(kind, death.on), "death.on");
     if let Some(account) = people.edit(uid).eid_account.as_mut().filter(|it| it.state() != EidState::Locked) {
         account.set_state(EidState::Locked);
         LOCKED_BECAUSE.clone_into(&mut account.lock_reason);
     }
-    couple::settle(people, uid, PERSON)
+    couple::settle_death(people, uid, PERSON)
 }
 
 /// Warns if a drafted person leaves a household whose head they are, and in which others stay.

@@ -20,7 +20,7 @@
 //! * The nationality of a foundling (article 18). A birth without parents may also mean that the parents are not registered.
 
 use dancu_proto::registry::{
-    Address, Doubt, HouseholdRole, Person, PersonField as F, RelatedPerson, RelationKind,
+    Address, Doubt, FactKind, HouseholdRole, Person, PersonField as F, RelatedPerson, RelationKind,
 };
 
 use crate::command::rules::age::younger;
@@ -31,6 +31,7 @@ use crate::command::transaction::links::{is_link, relation};
 use crate::command::view::{Step, View};
 use crate::consistency::is_same_home;
 use crate::date::day_in_viet_nam;
+use crate::facts;
 use crate::law::ADULT;
 use crate::matching::{STATELESS, VIETNAMESE};
 
@@ -41,13 +42,15 @@ enum Parent<'a> {
     Unknown,
     /// Only a document states this parent.
     Stated(&'a RelatedPerson),
+    /// The parent lives elsewhere, so the writer may not read the record.
+    Hidden,
     Registered(&'a Person),
 }
 
 impl Parent<'_> {
     fn has_nationality(self, code: &str) -> bool {
         match self {
-            Self::Unknown => false,
+            Self::Unknown | Self::Hidden => false,
             Self::Stated(stated) if stated.nationality.is_empty() => code == VIETNAMESE,
             Self::Stated(stated) => stated.nationality == code,
             Self::Registered(person) => person.nationalities.iter().any(|held| held == code),
@@ -65,6 +68,7 @@ fn parents<'a, V: View>(people: &'a Drafts<'_, V>, child: u64) -> [Parent<'a>; 2
     [RelationKind::Mother, RelationKind::Father].map(|kind| match relation(people.get(child), kind) {
         None => Parent::Unknown,
         Some(stated) if stated.person_uid == 0 => Parent::Stated(stated),
+        Some(link) if people.outsiders.contains(&link.person_uid) => Parent::Hidden,
         Some(link) => Parent::Registered(people.get(link.person_uid)),
     })
 }
@@ -75,7 +79,7 @@ fn records(parents: [Parent<'_>; 2]) -> Vec<&Person> {
     for parent in parents {
         match parent {
             Parent::Unknown => {}
-            Parent::Stated(_) => return Vec::new(),
+            Parent::Stated(_) | Parent::Hidden => return Vec::new(),
             Parent::Registered(person) => records.push(person),
         }
     }
@@ -113,7 +117,9 @@ pub(crate) fn nationality<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step
     if !people.get(uid).nationalities.is_empty() {
         return Ok(());
     }
-    let [mother, father] = parents(people, uid);
+    let parents = parents(people, uid);
+    let then = parents.map(|parent| at_birth(people, parent, people.get(uid)));
+    let [mother, father] = [0, 1].map(|it| then[it].as_ref().map_or(parents[it], Parent::Registered));
     let husband = match (mother, father) {
         (Parent::Registered(mother), Parent::Unknown) => husband(people, mother)?,
         _ => None,
@@ -133,6 +139,17 @@ pub(crate) fn nationality<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step
         people.doubts.push((Doubt::NoNationality, "birth.child.nationalities"));
     }
     Ok(())
+}
+
+/// The record of a parent whose nationalities have changed since a child's birth, with those that the writer may know of that day.
+fn at_birth<V: View>(people: &Drafts<'_, V>, parent: Parent<'_>, child: &Person) -> Option<Person> {
+    let Parent::Registered(parent) = parent else { return None };
+    let all = people.stamp.origin.licence.reads_history().then(|| people.facts(parent.uid))?;
+    let [then, later] = facts::neighbors(&all, &facts::new(FactKind::Nationality, child.birth_date));
+    later.map(|_| Person {
+        nationalities: then.map(|it| all[it].nationalities.clone()).unwrap_or_default(),
+        ..parent.clone()
+    })
 }
 
 /// What the writer may know about the mother's husband, or `None` if she has none. The record is empty if nothing is known.

@@ -5,17 +5,18 @@ use std::cmp::Ordering;
 
 use dancu_messages::api;
 use dancu_proto::registry::{
-    Doubt, EndCause, ErrorReason, Fact, FactKind, Gender, MaritalStatus, Marriage, PartialDate, Person,
-    PersonField, RelatedPerson, RelationKind,
+    Doubt, EndCause, ErrorReason, Fact, FactEnd, FactKind, Gender, MaritalStatus, Marriage, PartialDate,
+    Person, PersonField, RelatedPerson, RelationKind,
 };
 
+use crate::command::rules::act::{self, Act, Likeness};
 use crate::command::rules::age::check_marriage_age;
-use crate::command::rules::{checks, couple, spouse};
+use crate::command::rules::{checks, couple, parties, spouse};
 use crate::command::transaction::drafts::Drafts;
-use crate::command::transaction::history::resolve_merges;
 use crate::command::transaction::links::is_link;
 use crate::command::view::{Step, Stop, View};
 use crate::date::surely_before;
+use crate::matching::VIETNAMESE;
 use crate::{date, facts};
 
 const ON: &str = "marriage.on";
@@ -28,7 +29,7 @@ struct Side {
     field: &'static str,
 }
 
-/// Records a marriage. The second person need not be registered. Recording the same marriage with another date corrects the date.
+/// Records a marriage. The second person need not be registered.
 pub(crate) fn marriage<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage) -> Step<V> {
     people.not_in_future(marriage.on.as_ref(), ON)?;
     let (on, sides) = (marriage.on.unwrap_or_default(), sides(people, marriage)?);
@@ -83,26 +84,40 @@ fn sides<V: View>(people: &mut Drafts<'_, V>, marriage: &Marriage) -> Step<V, Ve
     Ok(vec![side(one, link(), other, "marriage.one"), side(other, link(), one, "marriage.other")])
 }
 
-/// The position of the marriage that the request repeats: one to the same spouse that had not ended by that date.
-fn recorded<V: View>(people: &Drafts<'_, V>, side: &Side, on: &PartialDate) -> Step<V, Option<usize>> {
+/// The position of the marriage that the request repeats or corrects.
+fn recorded<V: View>(people: &mut Drafts<'_, V>, side: &Side, on: &PartialDate) -> Step<V, Option<usize>> {
     let all = people.facts(side.uid);
+    let mut likeness = vec![None; all.len()];
     for (position, held) in facts::valid(&all, FactKind::Marriage) {
         let is_same_spouse = match &held.relative {
-            Some(link) if is_link(link) => {
-                resolve_merges(people.view, link.person_uid)? == side.spouse.person_uid
-            }
+            Some(link) if is_link(link) => people.survivor(link.person_uid)? == side.spouse.person_uid,
             stated => stated.as_ref() == Some(&side.spouse),
         };
-        // A couple may marry again on the day of their divorce.
-        let is_open = facts::end_of(&all, held).is_none_or(|end| match end.on {
-            Some(ended) if end.cause == EndCause::Divorce => surely_before(on, &ended),
-            ended => held.since == Some(*on) || ended.is_some_and(|ended| surely_before(on, &ended)),
+        let is_open = facts::end_of(&all, held).is_none_or(|end| {
+            end.on.map_or(end.cause == EndCause::Remarriage, |ended| surely_before(on, &ended))
         });
-        if is_same_spouse && is_open {
-            return Ok(Some(position));
-        }
+        // A couple may marry again on the day of their divorce, but gets another certificate.
+        let is_equal = held.since.map_or(is_open, |since| date::compare(&since, on).0.is_eq())
+            && (is_open || (held.since == Some(*on) && !act::has_other_document(people, held)));
+        likeness[position] = match (is_same_spouse, is_equal, is_open) {
+            (true, true, _) => Some(Likeness::Equal),
+            (true, _, true) => Some(Likeness::Adjoining),
+            (true, ..) => Some(Likeness::Other),
+            // The description of a spouse who has no record can be corrected.
+            (false, ..) if held.other_uid == 0 && !is_link(&side.spouse) => {
+                Some(if is_equal { Likeness::Related } else { Likeness::Other })
+            }
+            (false, ..) => None,
+        };
     }
-    Ok(None)
+    match act::identify(people, (&all, FactKind::Marriage), |at, _| likeness[at])? {
+        Act::New { similar: Some(held) }
+            if likeness[held] == Some(Likeness::Adjoining) && !facts::begins_after(&all[held], on) =>
+        {
+            Stop::rejected(ErrorReason::EventConflict, ON, api::MARRIAGE_OTHER_DOCUMENT)
+        }
+        act => Ok(act.held()),
+    }
 }
 
 /// Checks the people of a marriage that neither record has.
@@ -122,6 +137,15 @@ fn check_couple<V: View>(people: &mut Drafts<'_, V>, sides: &[Side], on: &Partia
         && matches!(people.get(one.uid).gender(), Gender::Male | Gender::Female)
     {
         return Stop::rejected(ErrorReason::EventConflict, other.field, api::MARRIAGE_SAME_GENDER);
+    }
+    if let [Side { spouse, .. }] = sides {
+        parties::warn_if_registered(people, spouse, "marriage.unregistered")?;
+        if spouse.personal_id.is_empty()
+            && ["", VIETNAMESE].contains(&spouse.nationality.as_str())
+            && people.may_warn(&[])
+        {
+            people.doubts.push((Doubt::CitizenUnregistered, "marriage.unregistered"));
+        }
     }
     // A stated status tells of a marriage whose dates are unknown.
     let has_unknown_past = |side: &Side| {
@@ -149,15 +173,24 @@ fn redate<V: View>(people: &mut Drafts<'_, V>, side: &Side, position: usize, on:
         people.must_change(side.uid);
     }
     // Only a reader of whole records may see the sources.
-    let reports_document = is_new_document && people.stamp.origin.licence.may_read_whole().is_ok();
-    let is_redated = held.is_some_and(|held| date::compare(&held, on).0.is_ne());
-    if is_redated && facts::end_of(&all, &all[position]).is_some_and(|end| end.cause == EndCause::Divorce) {
+    let reports_document =
+        is_new_document && people.corrects == 0 && people.stamp.origin.licence.may_read_whole().is_ok();
+    let is_redated = people.corrects == 0 && held.is_some_and(|held| date::compare(&held, on).0.is_ne());
+    if is_redated
+        && !act::has_document(people)
+        && facts::end_of(&all, &all[position]).is_some_and(|end| end.cause == EndCause::Divorce)
+    {
         people.doubts.push((Doubt::EndedMarriage, ON));
     } else if is_redated && *on == date::day_in_viet_nam(people.stamp.counters.time_ms) {
         // Today is the default of a form.
         people.doubts.push((Doubt::EventDate, ON));
     } else if (is_redated || reports_document) && people.may_warn(&[]) {
         people.doubts.push((Doubt::MarriageRecorded, ON));
+    }
+    if !is_link(&side.spouse) {
+        people.change_facts(side.uid, |all, source| {
+            facts::correct(&mut all[position], source, |it| it.relative = Some(side.spouse.clone()));
+        });
     }
     if held.is_some_and(|held| date::compare(&held, on) == (Ordering::Equal, date::precision(on))) {
         return Ok(());
@@ -168,7 +201,7 @@ fn redate<V: View>(people: &mut Drafts<'_, V>, side: &Side, position: usize, on:
     let overlaps = previous.is_some_and(|it| facts::begins_after(it, on) || lasted_beyond(&all, it, on))
         || marriages()
             .any(|(other, it)| other > position && it.since.is_some_and(|since| surely_before(&since, on)));
-    if overlaps {
+    if overlaps || facts::end_of(&all, &all[position]).is_some_and(|end| end.is_before(on)) {
         return Stop::rejected(ErrorReason::EventConflict, ON, api::MARRIAGE_OVERLAPS);
     }
     people.change_facts(side.uid, |all, source| {
@@ -184,41 +217,91 @@ fn lasted_beyond(all: &[Fact], marriage: &Fact, day: &PartialDate) -> bool {
 }
 
 /// Adds a marriage to the facts of one side, provided that the previous one had ended.
-fn insert<V: View>(people: &mut Drafts<'_, V>, side: &Side, marriage: Fact, field: &'static str) -> Step<V> {
+fn insert<V: View>(
+    people: &mut Drafts<'_, V>,
+    side: &Side,
+    mut marriage: Fact,
+    field: &'static str,
+) -> Step<V> {
     let (on, all) = (marriage.since.unwrap_or_default(), people.facts(side.uid));
-    let [previous, _] = facts::neighbors(&all, FactKind::Marriage, Some(&on));
-    if let Some(position) = previous {
-        let end = facts::end_of(&all, &all[position]);
-        let implied = match end.map(|end| end.cause) {
-            None | Some(EndCause::Death | EndCause::SpouseDeath) => {
-                implied_end(people, side, &all[position], end.is_none())?
-            }
-            Some(_) => None,
-        };
-        match (implied, end) {
-            (Some((_, Some(died))), _) if surely_before(&on, &died) => {
-                return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_OVERLAPS);
-            }
-            (Some((cause, on)), _) => {
-                people
-                    .change_facts(side.uid, |all, source| facts::end(&mut all[position], cause, on, source));
-            }
-            (None, None) => {
-                return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_HAS_SPOUSE);
-            }
-            (None, Some(end)) if end.cause == EndCause::Death || lasted_beyond(&all, &all[position], &on) => {
-                return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_OVERLAPS);
-            }
-            (None, Some(end))
-                if end.on.is_none_or(|end| surely_before(&on, &end)) && end.cause != EndCause::Removed =>
-            {
-                people.doubts.push((Doubt::EarlierMarriage, field));
-            }
-            (None, Some(_)) => {}
+    let [previous, next] = facts::neighbors(&all, &marriage);
+    // A marriage that is known only by its later divorce is this one, or else follows it.
+    let is_divorced_later = |it: &Fact| {
+        it.since.is_none() && lasted_beyond(&all, it, &on) && it.ends.iter().any(couple::is_dissolution)
+    };
+    let undated = facts::valid(&all, FactKind::Marriage)
+        .find(|(at, it)| Some(*at) <= previous && is_divorced_later(it))
+        .map(|(at, _)| at);
+    let previous = undated.map_or(previous, |it| facts::last(&all[..it], FactKind::Marriage));
+    let mut first = None;
+    for (position, held) in
+        facts::valid(&all, FactKind::Marriage).filter(|(at, _)| Some(*at) <= undated.or(previous))
+    {
+        if people.survivor(held.other_uid)? == side.spouse.person_uid {
+            first = Some(position);
         }
     }
+    if let Some(position) = previous {
+        end_previous(people, side, position, on)?;
+    }
     check_marriage_age(people.get(side.uid), &on, field, people.stamp.counters.level)?;
-    people.change_facts(side.uid, |all, source| facts::record(all, marriage, source));
+    people.change_facts(side.uid, |all, source| {
+        // The divorce may have arrived first, and has then ended an earlier marriage of the couple, or one without a date.
+        if let Some(first) = first {
+            let is_later = |end: &mut FactEnd| {
+                couple::is_dissolution(end)
+                    && end.annulled.is_none()
+                    && end.on.is_some_and(|day| surely_before(&on, &day))
+            };
+            marriage.ends = all[first].ends.extract_if(.., is_later).collect();
+            if undated == Some(first) {
+                facts::end(&mut all[first], EndCause::Replaced, None, source);
+            }
+        }
+        facts::record_at(all, undated.or(next).unwrap_or(all.len()), marriage, source);
+    });
+    Ok(())
+}
+
+/// Checks that the marriage at a position had ended by the day of the next one, and records the end that the next one implies.
+fn end_previous<V: View>(
+    people: &mut Drafts<'_, V>,
+    side: &Side,
+    position: usize,
+    on: PartialDate,
+) -> Step<V> {
+    let (all, field) = (people.facts(side.uid), side.field);
+    let end = facts::end_of(&all, &all[position]);
+    let implied = match end.map(|end| end.cause) {
+        None | Some(EndCause::Death | EndCause::SpouseDeath) => {
+            // A marriage that an import has dated is not replaced by a certificate of a later year.
+            let is_later =
+                all[position].since.is_some_and(|since| since.year < on.year) && act::has_document(people);
+            implied_end(people, side, &all[position], end.is_none())?
+                .filter(|(cause, _)| !is_later || *cause != EndCause::Replaced)
+        }
+        Some(_) => None,
+    };
+    match (implied, end) {
+        (Some((_, Some(died))), _) if surely_before(&on, &died) => {
+            return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_OVERLAPS);
+        }
+        (Some((cause, on)), _) => {
+            people.change_facts(side.uid, |all, source| facts::end(&mut all[position], cause, on, source));
+        }
+        (None, None) => {
+            return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_HAS_SPOUSE);
+        }
+        (None, Some(end)) if end.cause == EndCause::Death || lasted_beyond(&all, &all[position], &on) => {
+            return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_OVERLAPS);
+        }
+        (None, Some(end))
+            if end.on.is_none_or(|end| surely_before(&on, &end)) && end.cause != EndCause::Removed =>
+        {
+            people.doubts.push((Doubt::EarlierMarriage, field));
+        }
+        (None, Some(_)) => {}
+    }
     Ok(())
 }
 

@@ -11,33 +11,32 @@
 //! * If all members of the household move, the household moves with them.
 //! * If only some members move to a different home, they leave the household.
 //!
-//! A permanent move also stores the date on which it took effect, by default today. A move to the same home keeps the stored date,
-//! or corrects it if the request specifies one. A move that precedes the stored date records an earlier residence, or is rejected
-//! in a cluster version without facts.
+//! A permanent move takes effect on its date, by default today. One that later facts have overtaken changes only the past.
 //!
-//! A province may record a move of anybody into its territory. Only a permanent move, which takes the person away from the former
-//! province, gives it access to the person. See `Person.unconfirmed_provinces`.
+//! An agency may record a move of anybody into its area. Only a permanent move, which takes the person away from the former area,
+//! gives it access to the person. See `Person.unconfirmed_provinces`, and `stay.rs` for communes.
 
 use std::collections::BTreeSet;
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    Address, Deregistration, Doubt, ErrorReason, FactKind, HouseholdRole, Move, PartialDate, Person,
-    Rejection, ResidenceKind,
+    Address, Deregistration, Doubt, ErrorReason, Fact, FactKind, HouseholdRole, Move, Person, ResidenceKind,
 };
 
 use super::death::warn_if_head_leaves;
 use super::stay;
+use crate::command::rules::act::{self, Act, Likeness};
 use crate::command::rules::checks;
 use crate::command::rules::chronology::precedes_death;
-use crate::command::rules::household::{PreviousHead, members, update_roles};
+use crate::command::rules::household::{PreviousHead, has_head, members, update_roles};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::{exists_today, is_one_home, is_same_home};
 use crate::date::{day_in_viet_nam, day_of, surely_before};
-use crate::facts;
+use crate::facts::{self, homes};
 
+const HOME: FactKind = FactKind::PermanentResidence;
 const FILE: &str = "move.residence_file_no";
 const SINCE: &str = "move.since";
 
@@ -68,83 +67,107 @@ pub(crate) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
     if change.to.as_ref().is_some_and(|to| !exists_today(to, &today)) {
         people.doubts.push((Doubt::FormerUnit, "move.to"));
     }
-    if change.kind() != ResidenceKind::Permanent
-        && let Some(to) = &change.to
-    {
-        let licence = people.stamp.origin.licence;
-        let has_ended =
-            change.until.is_some_and(|last| surely_before(&last, &day_in_viet_nam(counters.time_ms)));
-        movers.iter().for_each(|(uid, _)| licence.vouch_for(people.edit(*uid), to, has_ended));
+    if change.kind() != ResidenceKind::Permanent {
+        return movers.into_iter().try_for_each(|(uid, _)| stay::record(people, uid, change));
     }
-    match change.kind() {
-        ResidenceKind::Permanent => {
-            let mut present = Vec::new();
-            for mover in movers {
-                if !record_late_move(people, change, mover)? {
-                    present.push(mover);
-                }
-            }
-            if !present.is_empty() {
-                move_permanently(people, change, &present)?;
-            }
+    let mut present = Vec::new();
+    for (uid, role) in movers {
+        let before = people.get(uid).clone();
+        if record_home(people, change, &before, role)? && !before.is_dead() {
+            present.push((before, role));
+        } else if people.get(uid).permanent_residence != before.permanent_residence {
+            follow_with_current_residence(people.edit(uid), &before);
         }
-        ResidenceKind::Temporary => {
-            for (uid, _) in movers {
-                if !stay::record(people, uid, change) {
-                    people.doubts.push((Doubt::TemporaryTerm, "move.until"));
-                }
-            }
-        }
-        ResidenceKind::Current => {
-            movers.iter().for_each(|(uid, _)| people.edit(*uid).current_residence.clone_from(&change.to));
-        }
-        // `validate::frame` rejects it.
-        ResidenceKind::Unspecified => {}
     }
-    Ok(())
+    if present.is_empty() { Ok(()) } else { update_households(people, change, &present) }
 }
 
-/// Records a move that later events have overtaken: the person has moved again since, or has died. It affects nobody else. Returns
-/// false for any other move.
-fn record_late_move<V: View>(
+/// Records the permanent residence of one mover. Returns whether it is the present one.
+fn record_home<V: View>(
     people: &mut Drafts<'_, V>,
     change: &Move,
-    (uid, role): (u64, i32),
+    person: &Person,
+    role: i32,
 ) -> Step<V, bool> {
-    let (Some(since), Some(to), all) = (&change.since, &change.to, people.facts(uid)) else {
-        return Ok(false);
-    };
-    let [previous, next] = facts::neighbors(&all, FactKind::PermanentResidence, Some(since));
-    let is_there =
-        |position: &usize| all[*position].address.as_ref().is_some_and(|home| is_same_home(home, to));
-    let same = previous.filter(is_there).or(next.filter(is_there));
-    let is_present = next.is_none() || same == facts::last(&all, FactKind::PermanentResidence);
-    let person = people.get(uid).clone();
-    if is_present && !person.is_dead() {
-        return Ok(false);
+    let (uid, all, today) =
+        (person.uid, people.facts(person.uid), day_in_viet_nam(people.stamp.counters.time_ms));
+    let stays = person
+        .permanent_residence
+        .as_ref()
+        .zip(change.to.as_ref())
+        .is_some_and(|(home, to)| is_same_home(home, to));
+    match &change.since {
+        Some(since) => checks::move_date(people, person, since, SINCE)?,
+        None if stays && people.corrects == 0 => return Ok(true),
+        None => {}
     }
-    checks::move_date(people, &person, since, SINCE)?;
-    // A province may bring anybody into its territory, but not change the past of a person from elsewhere.
-    if people.stamp.origin.licence.may_touch(&person, "").is_err() {
+    // A birth date may be a day ahead of the clock, because of time zones.
+    let since = change
+        .since
+        .or(Some(today).filter(|today| person.birth_date.is_none_or(|born| !surely_before(today, &born))));
+    let mut new = Fact {
+        address: change.to.clone(),
+        residence_file_no: change.residence_file_no.clone(),
+        household_role: role,
+        ..facts::new(HOME, since)
+    };
+    // An agency may bring anybody into its area, but of a person from elsewhere, it changes only the past that it has recorded.
+    let may_change = |people: &Drafts<'_, V>, it: &Fact| people.had_access(uid) || act::is_own(people, it);
+    let likeness = |(at, it): (usize, &Fact)| {
+        (it.kind() == HOME && it.address.is_some() && may_change(people, it))
+            .then(|| change.since.map_or(Likeness::Other, |_| compare(people, &all, at, &new)))
+    };
+    let likeness: Vec<_> = all.iter().enumerate().map(likeness).collect();
+    let act = act::identify(people, (&all, HOME), |at, _| likeness[at])?;
+    if matches!(act, Act::New { similar: Some(it) } if change.since.is_none() && homes::share_address(&all[it], &new))
+        && people.may_warn(&[])
+    {
+        // Without a date, a return under the same document looks like a resent move.
+        people.doubts.push((Doubt::FormerAddress, SINCE));
+    }
+    let [previous, next] = facts::neighbors(&all, &new);
+    if act.held().is_none() && !people.had_access(uid) && (next.is_some() || person.is_dead()) {
         return Stop::rejected(ErrorReason::EventConflict, SINCE, api::MOVE_BEFORE_LATEST);
     }
-    if !is_present {
+    if let Some(held) = act.held() {
+        new.since = change.since.or(all[held].since);
+    }
+    let kept = act.held().or(previous.filter(|it| homes::share_address(&all[*it], &new)));
+    if let Some(kept) = kept.filter(|_| new.residence_file_no.is_empty()) {
+        (new.residence_file_no, new.household_role) =
+            (all[kept].residence_file_no.clone(), all[kept].household_role);
+    }
+    act.notice(people, SINCE);
+    let position = act::store(people, uid, act, new, SINCE);
+    let all = people.facts(uid);
+    if homes::at_present_address(&all).all(|it| it != position) {
         note_earlier_fact(people, uid, SINCE);
+        return Ok(false);
     }
-    people.change_facts(uid, |all, source| {
-        let kind = FactKind::PermanentResidence;
-        let position = same.unwrap_or_else(|| facts::record(all, facts::new(kind, change.since), source));
-        facts::correct(&mut all[position], source, |home| {
-            (home.address, home.since) = (change.to.clone(), change.since);
-            if !change.residence_file_no.is_empty() {
-                (home.residence_file_no, home.household_role) = (change.residence_file_no.clone(), role);
-            }
-        });
-    });
-    if is_present {
-        follow_with_current_residence(people.edit(uid), &person);
+    // A repeat must not restore a household that a later list has changed.
+    let is_repeat = matches!(act, Act::Repeat(_));
+    Ok(facts::valid(&all, HOME).all(|(at, it)| at <= position || (it.since.is_none() && !is_repeat)))
+}
+
+/// Compares a dated move with the residence at a position.
+fn compare<V: View>(people: &Drafts<'_, V>, all: &[Fact], position: usize, new: &Fact) -> Likeness {
+    let (held, mut later) =
+        (&all[position], facts::valid(all, HOME).filter(|(at, _)| *at > position).map(|(_, it)| it));
+    let is_there =
+        held.address.as_ref().zip(new.address.as_ref()).is_some_and(|(held, new)| is_same_home(held, new));
+
+    let is_same_household = [held, new].iter().any(|it| it.residence_file_no.is_empty())
+        || (&held.residence_file_no, held.household_role) == (&new.residence_file_no, new.household_role);
+    if held.since == new.since {
+        let is_return = later.any(|it| it.since == held.since) && !act::is_documented_in(people, held);
+        if is_there && !is_return { Likeness::Equal } else { Likeness::Related }
+    } else if held.since.is_none() || !is_same_household || !homes::share_address(held, new) {
+        Likeness::Other
+    } else if facts::neighbors(all, new).contains(&Some(position)) {
+        Likeness::Adjoining
+    } else {
+        Likeness::Related
     }
-    Ok(true)
 }
 
 /// Notes that an event changes only a drafted person's past. A writer who may not read the past must not learn whether it did.
@@ -173,33 +196,41 @@ pub(crate) fn deregister<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Der
     if !precedes_death(people.get(uid), &on) {
         return Stop::rejected(ErrorReason::PersonInactive, PERSON, api::PERSON_DECEASED);
     }
-    let [previous, next] = facts::neighbors(&all, FactKind::PermanentResidence, Some(&on));
+    let new = facts::new(HOME, event.on);
+    let act = act::identify(people, (&all, HOME), |_, it| {
+        (it.address.is_none() && it.since.is_some()).then_some(if it.since == event.on {
+            Likeness::Equal
+        } else {
+            Likeness::Related
+        })
+    })?;
+    let [previous, next] = facts::neighbors(&all, &new);
     let previous = previous.map(|previous| &all[previous]);
-    if next.is_some() {
+    if next.is_some() && next != act.held() {
         note_earlier_fact(people, uid, ON);
     } else {
         warn_if_head_leaves(people, uid, PERSON)?;
     }
-    if previous.is_some_and(|it| it.address.is_none() && it.since == event.on) {
-        return Ok(());
-    }
-    if next.is_none() && previous.is_none_or(|it| it.address.is_none()) {
+    if act.held().or(next).is_none() && previous.is_none_or(|it| it.address.is_none()) {
         return Stop::rejected(ErrorReason::EventConflict, PERSON, api::DEREGISTRATION_NO_RESIDENCE);
     }
     people.grounds = event.grounds.as_ref();
-    people.change_facts(uid, |all, source| {
-        facts::record(all, facts::new(FactKind::PermanentResidence, event.on), source)
-    });
+    act.notice(people, ON);
+    act::store(people, uid, act, new, ON);
     Ok(())
 }
 
-/// Changes the permanent residence and the household of the people who move.
-fn move_permanently<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: &[(u64, i32)]) -> Step<V> {
+/// Updates the households of the people whose present residence a move gives. `movers` has their records from before it.
+fn update_households<V: View>(
+    people: &mut Drafts<'_, V>,
+    change: &Move,
+    movers: &[(Person, i32)],
+) -> Step<V> {
     let (to, file) = (change.to.clone().unwrap_or_default(), &change.residence_file_no);
-    let moving: BTreeSet<u64> = movers.iter().map(|(uid, _)| *uid).collect();
+    let moving: BTreeSet<u64> = movers.iter().map(|(it, _)| it.uid).collect();
     let mut new_head = None;
-    for &(uid, role) in movers {
-        let before = people.get(uid).clone();
+    for (before, role) in movers {
+        let uid = before.uid;
         let has_left = |member: &u64| !moving.contains(member);
         let splits = members(people, &before.residence_file_no)?.iter().any(has_left);
         let is_home = |home: &Option<Address>| home.as_ref().is_some_and(|home| is_one_home(home, &to));
@@ -210,15 +241,16 @@ fn move_permanently<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: 
         } else if file.is_empty() && !stays_in && people.may_warn(&[]) {
             people.doubts.push((Doubt::LeavesHousehold, "move.movers"));
         }
-        let since = effective_date(people, &before, change, &to)?;
+
         let person = people.edit(uid);
-        person.permanent_residence_since = since;
+
         person.permanent_residence = Some(to.clone());
-        follow_with_current_residence(person, &before);
-        if !stays_in {
-            person.residence_file_no.clone_from(file);
-            person.household_role = role;
-        }
+        follow_with_current_residence(person, before);
+        (person.residence_file_no, person.household_role) = if stays_in {
+            (before.residence_file_no.clone(), before.household_role)
+        } else {
+            (file.clone(), *role)
+        };
         let is_head = person.household_role() == HouseholdRole::Head;
         if is_head && !(was_head && before.residence_file_no == person.residence_file_no) {
             new_head = Some(uid);
@@ -238,36 +270,4 @@ fn move_permanently<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: 
         people.doubts.push((Doubt::NoHead, FILE));
     }
     Ok(())
-}
-
-/// Whether a household has a head after the drafted people in `joining` have joined it.
-fn has_head<V: View>(people: &Drafts<'_, V>, file: &str, joining: &BTreeSet<u64>) -> Step<V, bool> {
-    for uid in joining.iter().copied().chain(members(people, file)?) {
-        if people.record(uid)?.is_some_and(|member| member.household_role() == HouseholdRole::Head) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
-}
-
-/// The date from which a person lives at the permanent residence `to`. `before` is their record before the move.
-fn effective_date<V: View>(
-    people: &Drafts<'_, V>,
-    before: &Person,
-    change: &Move,
-    to: &Address,
-) -> Result<Option<PartialDate>, Rejection> {
-    let (counters, held) = (people.stamp.counters, before.permanent_residence_since);
-
-    let stays = before.permanent_residence.as_ref().is_some_and(|home| is_same_home(home, to));
-    let Some(since) = change.since else {
-        // A birth date may be a day ahead of the clock, because of time zones.
-        let is_born = |today: &PartialDate| before.birth_date.is_none_or(|born| !surely_before(today, &born));
-        return Ok(if stays { held } else { Some(day_in_viet_nam(counters.time_ms)).filter(is_born) });
-    };
-    checks::move_date(people, before, &since, SINCE)?;
-    if !stays && held.is_some_and(|previous| surely_before(&since, &previous)) {
-        return Err(reject(ErrorReason::EventConflict, SINCE, api::MOVE_BEFORE_LATEST));
-    }
-    Ok(Some(since))
 }

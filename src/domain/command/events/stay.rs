@@ -1,72 +1,161 @@
-//! Records a temporary residence, or *stay*. A stay ends when the next one begins; see `facts::period`.
+//! Records a temporary residence, or *stay*, and a current residence. A stay ends when the next one begins; see `facts::period`.
+//!
+//! What a commune records about a person from elsewhere counts only once an agency with access has confirmed it. Until then, a stay
+//! is an unconfirmed fact, and a current residence is only in its change request.
 
-use dancu_proto::registry::{Fact, FactKind, FactUndo, Move, PartialDate, TemporaryResidence};
+use dancu_proto::registry::{
+    Doubt, Fact, FactKind, FactUndo, Move, PartialDate, ResidenceKind, TemporaryResidence,
+};
 
+use crate::command::rules::act::{self, Likeness};
 use crate::command::transaction::drafts::Drafts;
-use crate::command::view::View;
+use crate::command::view::{Step, View};
 use crate::consistency::{is_one_home, is_within_term, overlap};
-use crate::date::{day_of, surely_before};
-use crate::facts;
+use crate::date::{day_in_viet_nam, day_of, surely_before};
+use crate::facts::{self, stays};
 
-/// Records a stay of a drafted person. Returns false if it has no end date or exceeds the legal maximum.
-pub(crate) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Move) -> bool {
-    let today = day_of(people.stamp.counters.time_ms);
+const STAY: FactKind = FactKind::TemporaryResidence;
+
+/// Records a temporary or current residence of a drafted person.
+pub(crate) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Move) -> Step<V> {
+    let (licence, today) = (people.stamp.origin.licence, day_in_viet_nam(people.stamp.counters.time_ms));
+    let has_ended = change.until.is_some_and(|last| surely_before(&last, &today));
+    // A person without a permanent residence has no commune to confirm a past stay, which gives no access either.
+    let is_exempt = has_ended && people.get(uid).permanent_residence.is_none();
+    let is_unconfirmed = licence.is_of_communes() && !people.had_access(uid) && !is_exempt;
+    if is_unconfirmed {
+        people.must_change(uid);
+    } else if let Some(to) = &change.to {
+        licence.vouch_for(people.edit(uid), to, has_ended);
+    }
+    match change.kind() {
+        ResidenceKind::Temporary if people.stamp.confirms_stay => confirm(people, uid, &stay_of(change)),
+        ResidenceKind::Temporary => add(people, uid, stay_of(change), is_unconfirmed)?,
+        _ if is_unconfirmed => {}
+        _ => people.edit(uid).current_residence.clone_from(&change.to),
+    }
+    Ok(())
+}
+
+pub(crate) fn stay_of(change: &Move) -> TemporaryResidence {
+    TemporaryResidence { address: change.to.clone(), since: change.since, until: change.until }
+}
+
+/// A stay with the dates for which it is registered.
+fn registered(fact: &Fact) -> TemporaryResidence {
+    TemporaryResidence { address: fact.address.clone(), since: fact.since, until: facts::term(fact) }
+}
+
+/// Confirms a recorded stay as it is now.
+fn confirm<V: View>(people: &mut Drafts<'_, V>, uid: u64, stay: &TemporaryResidence) {
     people.change_facts(uid, |all, source| {
-        let new = TemporaryResidence { address: change.to.clone(), since: change.since, until: change.until };
-        let is_same = |(_, held): &(usize, &Fact)| {
-            // A stay that another one has displaced cannot be extended by a move without a date.
-            let is_displaced = facts::end_of(all, held).and_then(|end| end.on) != facts::term(held);
-            let since = change.since.or(is_displaced.then_some(today));
-            facts::stay(all, held)
-                .is_some_and(|held| is_same_stay(&held, &TemporaryResidence { since, ..new.clone() }))
-        };
-        let held =
-            facts::valid(all, FactKind::TemporaryResidence).find(is_same).map(|(position, _)| position);
-        let registered = |it: &Fact| TemporaryResidence {
-            address: it.address.clone(),
-            since: it.since,
-            until: facts::term(it),
-        };
-        let mut stays = Vec::from_iter(held.map(|held| registered(&all[held])));
-        let is_within_term = add_to(&mut stays, change, today);
-        let TemporaryResidence { address, since, until } = stays.pop().unwrap_or_default();
+        let is_meant = |it: &&mut Fact| facts::is_valid(it) && is_same_stay(&registered(it), stay);
+        all.iter_mut().filter(is_meant).for_each(|it| stays::confirm(it, source));
+    });
+}
+
+/// Adds a stay, or extends or corrects a recorded one.
+fn add<V: View>(
+    people: &mut Drafts<'_, V>,
+    uid: u64,
+    new: TemporaryResidence,
+    is_unconfirmed: bool,
+) -> Step<V> {
+    let (all, today, had_access) =
+        (people.facts(uid), day_of(people.stamp.counters.time_ms), people.had_access(uid));
+    let compare = |held: &Fact| {
+        let likeness = (held.kind() == STAY).then(|| compare(people, &all, held, &new))?;
+        let may_change =
+            had_access || (act::is_own(people, held) && stays::is_unconfirmed(held) == is_unconfirmed);
+        likeness.filter(|it| may_change || *it == Likeness::Equal)
+    };
+    let likeness: Vec<_> = all.iter().map(compare).collect();
+    let act = act::identify(people, (&all, STAY), |at, _| likeness[at])?;
+    let held = act.held();
+    let old = held.map(|at| registered(&all[at]));
+    // Both dates differ in a renewal, but so they do if a document narrows its own period.
+    let is_renewal = people.corrects == 0
+        && old.as_ref().is_some_and(|old| {
+            is_same_stay(old, &new)
+                && is_another_period(old, &new)
+                && (!act::has_document(people) || joined(old, new.clone(), &today) != *old)
+        });
+    let renewed =
+        likeness.iter().rposition(|it| *it == Some(Likeness::Adjoining)).map(|at| registered(&all[at]));
+    let later = |from: PartialDate, day: PartialDate| if surely_before(&from, &day) { day } else { from };
+    let begins = new
+        .since
+        .into_iter()
+        .chain(old.as_ref().or(renewed.as_ref()).and_then(|it| it.until))
+        .fold(today, later);
+    if !is_within_term(&begins, new.until.as_ref()) {
+        people.doubts.push((Doubt::TemporaryTerm, "move.until"));
+    }
+    let stay = match &old {
+        Some(old) if is_renewal => joined(old, new, &today),
+        Some(old) => TemporaryResidence { since: new.since.or(old.since), ..new },
+        None => new,
+    };
+    // Another document that adds no day may have been meant to shorten the stay.
+    let is_surprising = match &old {
+        Some(old) => !is_same_stay(old, &stay),
+        None => renewed.is_some_and(|it| joined(&it, stay.clone(), &today) == it),
+    };
+    if had_access && is_surprising {
+        act.notice(people, "move.until");
+    }
+    people.change_facts(uid, |all, source| {
         let position = held.unwrap_or_else(|| {
             let undo = Some(FactUndo { exclusive: true, ..FactUndo::default() });
-            facts::record(all, Fact { undo, ..facts::new(FactKind::TemporaryResidence, since) }, source)
+            facts::record(all, Fact { undo, ..facts::new(STAY, stay.since) }, source)
         });
-        facts::correct(&mut all[position], source, |stay| {
-            (stay.address, stay.since) = (address, since);
-            facts::set_term(stay, until, source);
+        if registered(&all[position]) != stay {
+            stays::forget_confirmation(&mut all[position]);
+        }
+        facts::correct(&mut all[position], source, |fact| {
+            (fact.address, fact.since) = (stay.address, stay.since);
+            stays::set_term(fact, stay.until, source);
         });
-        is_within_term
+        if had_access {
+            stays::confirm(&mut all[position], source);
+        } else if is_unconfirmed && held.is_none() {
+            stays::mark_unconfirmed(&mut all[position]);
+        }
+    });
+    Ok(())
+}
+
+/// Compares a new stay with a recorded one; `None` if that no longer covers any day.
+fn compare<V: View>(
+    people: &Drafts<'_, V>,
+    all: &[Fact],
+    held: &Fact,
+    new: &TemporaryResidence,
+) -> Option<Likeness> {
+    let period = if stays::is_unconfirmed(held) { Some(registered(held)) } else { stays::period(all, held) };
+    if new.since.is_some()
+        && registered(held) == *new
+        && (period.is_some() || act::is_documented_in(people, held))
+    {
+        return Some(Likeness::Equal);
+    }
+    let (period, today) = (period?, day_of(people.stamp.counters.time_ms));
+    // A stay that another one has displaced cannot be extended by a move without a date.
+    let since = new.since.or((period.until != facts::term(held)).then_some(today));
+    Some(if is_same_stay(&period, &TemporaryResidence { since, ..new.clone() }) {
+        Likeness::Adjoining
+    } else if new.since.is_some() && new.since == held.since {
+        Likeness::Related
+    } else {
+        Likeness::Other
     })
 }
 
 /// Whether two stays overlap, at one address.
-fn is_same_stay(held: &TemporaryResidence, new: &TemporaryResidence) -> bool {
+pub(crate) fn is_same_stay(held: &TemporaryResidence, new: &TemporaryResidence) -> bool {
     let homes = held.address.as_ref().zip(new.address.as_ref());
     homes.is_some_and(|(held, new)| held.detail.is_empty() == new.detail.is_empty() && is_one_home(held, new))
         && overlap(held, new)
-}
-
-/// Adds a temporary residence, or replaces the one at the same address that it extends or corrects. Returns false if it has no
-/// end date or exceeds the legal maximum.
-fn add_to(stays: &mut Vec<TemporaryResidence>, change: &Move, today: PartialDate) -> bool {
-    let Move { to: address, since, until, .. } = change.clone();
-    let new = TemporaryResidence { address, since, until };
-    let held = stays.iter_mut().find(|held| is_same_stay(held, &new));
-    let ends = held.as_ref().and_then(|held| held.until);
-    let later = |from: PartialDate, day: PartialDate| if surely_before(&from, &day) { day } else { from };
-    let begins = since.into_iter().chain(ends).fold(today, later);
-    let is_within = is_within_term(&begins, until.as_ref());
-    match held {
-        Some(held) if is_another_period(held, &new) => {
-            *held = joined(held, new, &today);
-        }
-        Some(held) => *held = TemporaryResidence { since: new.since.or(held.since), ..new },
-        None => stays.push(new),
-    }
-    is_within
 }
 
 /// Whether a stay differs from the recorded one in both dates, as a renewal does. A change of one date is a correction.

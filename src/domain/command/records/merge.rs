@@ -1,10 +1,10 @@
 //! Merges two records of one person.
 //!
-//! One record, the *survivor*, keeps its content. It takes over the personal ids, former identity card (CMND) numbers, documents
-//! and family links of the other record, the *duplicate*. The duplicate also loses its household and its electronic identity
-//! account. It keeps its other fields, such as its name and dates, and can still be read by its uid (internal record id).
+//! One record, the *survivor*, takes over the facts (`union.rs`), personal ids, former identity card (CMND) numbers, documents and
+//! family links of the other record, the *duplicate*. The duplicate also loses its household and its electronic identity account. It
+//! keeps its other fields, such as its name and dates, and can still be read by its uid (internal record id).
 //!
-//! From cluster version 4 on, a merge is rejected if it would lose a death, a missing-person declaration, an account lock, a
+//! A merge is rejected if it would lose a death, a missing-person declaration, an account lock, a
 //! marriage without a link, or the only active personal id. These are not carried over, because each is an event with its own
 //! permission, consequences and annulment. Any other value that the survivor does not take over raises a warning.
 
@@ -15,15 +15,15 @@ use dancu_proto::registry::{
     PersonStatus, Rejection, RelatedPerson, RelationKind, Standing,
 };
 
+use super::union;
 use crate::command::rules::chronology::has_activity_after;
 use crate::command::transaction::drafts::{Drafts, in_use};
-use crate::command::transaction::links::{
-    date_marriage, has_link, is_link, is_single, link, relation, remove, unlink,
-};
+use crate::command::transaction::links::{has_link, is_link, is_single, link, relation, remove, unlink};
 use crate::command::view::{Step, Stop, View};
+use crate::date;
 
-/// Merges two records. Repeating a merge changes nothing if the duplicate is named by its uid: its other identifiers
-/// already lead to the survivor.
+/// Merges two records. A merge can be repeated if the duplicate is named by its uid, because its other identifiers already lead to
+/// the survivor. That changes nothing, unless the merge precedes cluster version 6 and has left facts behind.
 pub(crate) fn merge<V: View>(people: &mut Drafts<'_, V>, merge: &MergePersons) -> Step<V> {
     let survivor = people.find_unmerged(merge.survivor.as_ref(), "survivor")?;
     let duplicate = people.find_unmerged(merge.duplicate.as_ref(), "duplicate")?;
@@ -32,20 +32,24 @@ pub(crate) fn merge<V: View>(people: &mut Drafts<'_, V>, merge: &MergePersons) -
     }
     in_use(people.get(survivor), "survivor")?;
     if people.get(duplicate).merged_into == survivor {
-        return Ok(());
+        return union::complete(people, survivor, duplicate);
     }
     in_use(people.get(duplicate), "duplicate")?;
     if people.has_current_rules() {
         check_losses(people, survivor, duplicate)?;
     }
+    let theirs = people.has_current_rules().then(|| people.facts(duplicate));
     move_links(people, survivor, duplicate)?;
     let source = people.edit(duplicate);
     let taken = std::mem::replace(source, merged_record(source.clone(), survivor));
-    take_numbers(people.edit(survivor), taken);
+    take_numbers(people.edit(survivor), taken.clone());
+    let Some(theirs) = theirs else { return Ok(()) };
+    union::unite(people, survivor, &theirs)?;
+    warn_of_dropped_values(people, survivor, &taken);
     Ok(())
 }
 
-/// Rejects a merge that would lift a restriction or cancel the only personal id, and warns of other conflicts and losses.
+/// Rejects a merge that would lift a restriction or cancel the only personal id, and warns of other conflicts.
 fn check_losses<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u64) -> Step<V> {
     let (kept, merged) = (people.get(survivor), people.get(duplicate));
     if let Some(detail) = lost_restriction(kept, merged) {
@@ -56,19 +60,25 @@ fn check_losses<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u
     }
     // The survivor's death will apply to the duplicate's documents and children too.
     let died = kept.physical_status.and_then(|it| it.since).filter(|_| kept.is_dead() && !merged.is_dead());
-    let licence = people.stamp.origin.licence;
-    let dropped = dropped_fields(kept, merged).filter(|field| licence.may_read(&[*field], "").is_ok());
-    if let Some(died) = died
-        && has_activity_after(people, duplicate, &died)?
-    {
+
+    let [own, theirs] =
+        [kept, merged].map(|it| it.physical_status.filter(|_| it.is_dead()).and_then(|it| it.since));
+    let dies_twice = own.zip(theirs).is_some_and(|(own, theirs)| date::compare(&own, &theirs).0.is_ne());
+    if dies_twice || died.map_or(Ok(false), |died| has_activity_after(people, duplicate, &died))? {
         people.doubts.push((Doubt::EventDate, "duplicate"));
     }
+    Ok(())
+}
+
+fn warn_of_dropped_values<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: &Person) {
+    let licence = people.stamp.origin.licence;
+    let dropped = dropped_fields(people.get(survivor), duplicate)
+        .filter(|field| licence.may_read(&[*field], "").is_ok());
     people.doubts.extend(dropped.map(|field| match field {
         F::MaritalStatus => (Doubt::MaritalStatusDropped, "duplicate"),
         F::Nationalities => (Doubt::NationalityDropped, "duplicate"),
         _ => (Doubt::ValuesDropped, "duplicate"),
     }));
-    Ok(())
 }
 
 /// Describes a restriction that the duplicate has and the survivor lacks. A death implies the other restrictions.
@@ -155,10 +165,15 @@ fn take_numbers(survivor: &mut Person, duplicate: Person) {
 /// Moves the duplicate's links to the survivor, in the records of both ends.
 fn move_links<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u64) -> Step<V> {
     let relations = people.get(duplicate).relations.clone();
-    for RelatedPerson { kind, person_uid: relative, since, .. } in relations.iter().filter(|r| is_link(r)) {
+    for RelatedPerson { kind, person_uid: relative, .. } in relations.iter().filter(|r| is_link(r)) {
         let kind = RelationKind::try_from(*kind).unwrap_or_default();
         if *relative == survivor {
             return Stop::rejected(ErrorReason::EventConflict, "duplicate", api::MERGE_RELATED);
+        }
+        // These links follow from the united facts.
+        if people.has_current_rules() && matches!(kind, RelationKind::Spouse | RelationKind::SpouseUntilDeath)
+        {
+            continue;
         }
         let other = people.take(*relative, "duplicate", "duplicate")?;
         let back = kind.backward().iter().copied().filter(|&back| has_link(other, back, duplicate));
@@ -175,9 +190,6 @@ fn move_links<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u64
             return Stop::rejected(ErrorReason::EventConflict, "duplicate", api::MERGE_MOTHER_AND_FATHER);
         }
         adopt_link(people, survivor, kind, *relative)?;
-        for (uid, spouse) in [(survivor, *relative), (*relative, survivor)] {
-            date_marriage(people.edit(uid), spouse, *since);
-        }
     }
     let stated = relations.iter().find(|r| r.kind() == RelationKind::Spouse && !is_link(r));
     if let (Some(stated), Some(spouse)) = (stated, relation(people.get(survivor), RelationKind::Spouse))

@@ -8,3 +8,4 @@ pub(super) mod numbers;
 pub(super) mod protection;
 pub(super) mod replace;
 pub(super) mod status;
+mod union;

@@ -3,7 +3,8 @@
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    ErrorReason, Fact, FactKind, MaritalStatus, PatchPerson, Person, Rejection, UpdatePerson, WriteKind,
+    Doubt, ErrorReason, Fact, FactKind, MaritalStatus, PatchPerson, Person, PersonField, Rejection,
+    UpdatePerson, WriteKind,
 };
 use dancu_proto::store::PersonRow;
 
@@ -11,6 +12,7 @@ use crate::command::rules::{aliases, couple, protected_fields};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::is_same_home;
+use crate::facts::homes;
 use crate::fields::RESIDENCE_SINCE;
 use crate::{facts, patch};
 
@@ -46,7 +48,7 @@ pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
 fn follow_up<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V> {
     let Some(row) = people.row(uid).filter(|_| people.has_current_rules()) else { return Ok(()) };
     let (Some(before), after) = (&row.person, people.edit(uid)) else { return Ok(()) };
-    let is_by = |it: &Fact, write| it.recorded.as_ref().is_some_and(|by| by.write() == write);
+    let is_by = |it: &Fact, write| facts::write_of(it) == write;
     let has_married =
         facts::valid(&row.facts, FactKind::Marriage).any(|(_, it)| is_by(it, WriteKind::Marriage));
     if has_married
@@ -73,10 +75,34 @@ fn follow_up<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V> {
     if is_homeless && before.residence_file_no == after.residence_file_no {
         (after.residence_file_no, after.household_role) = Default::default();
     }
-    if before.is_dead() && after.is_dead() && before.physical_status != after.physical_status {
-        couple::settle(people, uid, "person.physical_status")?;
+    let is_redated = before.is_dead() && after.is_dead() && before.physical_status != after.physical_status;
+    if before.permanent_residence != after.permanent_residence {
+        observe_home(people, uid, &row.facts);
+    }
+    if is_redated {
+        couple::settle_death(people, uid, "person.physical_status")?;
     }
     Ok(())
+}
+
+/// Compares a new permanent residence with the stored facts, which may date it, or show that the person has left it.
+fn observe_home<V: View>(people: &mut Drafts<'_, V>, uid: u64, stored: &[Fact]) {
+    let person = people.get(uid);
+    let Some(home) = &person.permanent_residence else { return };
+    let is_dated = person.permanent_residence_since.is_some();
+    let is_known = stored
+        .iter()
+        .any(|it| it.since.is_some() && it.address.as_ref().is_some_and(|it| is_same_home(it, home)));
+    if !is_dated
+        && homes::has_left(stored, home)
+        && people.may_warn(&[PersonField::PermanentResidence])
+        && people.stamp.origin.licence.reads_history()
+    {
+        people.doubts.push((Doubt::FormerAddress, "person.permanent_residence"));
+    }
+    if is_dated || is_known {
+        people.set_facts(uid, people.facts(uid));
+    }
 }
 
 /// Keeps the date of the last move while the home stays the same, and drops it when the home changes without a new date. A client

@@ -8,17 +8,22 @@ use dancu_proto::registry::{
     WriteKind,
 };
 
+use super::age::{marriage_age, younger};
+use super::{act, couple};
 use crate::command::transaction::drafts::{Draft, Drafts};
-use crate::command::transaction::links::{has_link, is_link, relation};
+use crate::command::transaction::links::{has_link, is_link, linked, relation};
 use crate::command::view::{Step, View};
 use crate::date::{surely_before, years_after};
 use crate::facts;
 
-/// Whether a write dates a death before a marriage or the last move, or the last move before the previous one. New records are not
-/// checked.
+/// Whether a write dates a birth after another event, a death before one, or the last move before the previous one. New records are
+/// not checked.
 pub(crate) fn is_broken<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, bool> {
     let after = &draft.after;
     let Some(before) = draft.before().filter(|_| people.has_current_rules()) else { return Ok(false) };
+    if before.birth_date != after.birth_date && contradicts_birth(people, after)? {
+        return Ok(true);
+    }
     let is_redated = before.permanent_residence_since != after.permanent_residence_since;
     if !is_redated && before.physical_status == after.physical_status {
         return Ok(false);
@@ -28,7 +33,7 @@ pub(crate) fn is_broken<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<
     if people.kind != WriteKind::Death
         && before.physical_status != after.physical_status
         && let Some(died) = facts::last(&all, FactKind::Death).and_then(|death| all[death].since)
-        && has_married_after(&all, &died)
+        && (has_married_after(&all, &died) || has_activity_after(people, after.uid, &died)?)
         && people.may_warn(&[PersonField::MaritalStatus, PersonField::PhysicalStatus])
     {
         return Ok(true);
@@ -45,28 +50,81 @@ pub(crate) fn is_broken<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<
             && people.may_warn(&[PersonField::PermanentResidence])))
 }
 
+/// Whether an event would have been rejected if the record had had its new birth date, as far as the writer may know that event.
+fn contradicts_birth<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, bool> {
+    let (born, licence) = (person.birth_date.unwrap_or_default(), people.stamp.origin.licence);
+    if !people.may_warn(&[]) || !licence.reads_history() || licence.may_read_whole().is_err() {
+        return Ok(false);
+    }
+    for kind in [RelationKind::Mother, RelationKind::Father] {
+        let parent = people.record(linked(person, kind).unwrap_or_default())?;
+        if parent.is_some_and(|parent| licence.covers(&parent) && had_died_before(kind, &parent, &born)) {
+            return Ok(true);
+        }
+    }
+    let is_too_early = |fact: &Fact| match (facts::write_of(fact), fact.since) {
+        (WriteKind::Marriage, Some(on)) => younger(person, marriage_age(person), &on),
+        (WriteKind::Move | WriteKind::NationalityChange | WriteKind::Deregistration, Some(on)) => {
+            surely_before(&on, &born)
+        }
+        _ => false,
+    };
+    Ok(people.facts(person.uid).iter().any(|fact| facts::is_valid(fact) && is_too_early(fact)))
+}
+
+/// Whether the mother had certainly died before a birth, or the father more than a year before it.
+pub(crate) fn had_died_before(kind: RelationKind, parent: &Person, born: &PartialDate) -> bool {
+    let died = parent.physical_status.filter(|_| parent.is_dead()).and_then(|status| status.since);
+    died.is_some_and(|died| {
+        surely_before(
+            &PartialDate { year: died.year + u32::from(kind == RelationKind::Father), ..died },
+            born,
+        )
+    })
+}
+
+/// Whether a correction gives a fact a content that an earlier correction of `old` has replaced.
+fn undoes_correction<V: View>(people: &Drafts<'_, V>, old: &Fact, new: &Fact) -> bool {
+    match old.undo.as_ref().map(|undo| &undo.superseded).filter(|it| !it.is_empty()) {
+        Some(superseded) => act::is_documented_in(people, old) && superseded.contains(&facts::digest(new)),
+        // Cluster version 5 stores only the document of the correction.
+        None => {
+            (old.since, facts::term(old)) != (new.since, facts::term(new))
+                && old.corrected.is_some()
+                && act::is_same_document(people, old.recorded.as_ref())
+                && !act::is_same_document(people, old.corrected.as_ref())
+        }
+    }
+}
+
 /// The warning for an event that may come from an outdated list: it has been annulled or corrected, or the record has a newer value.
 pub(crate) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Option<Doubt> {
-    use WriteKind::{Death, Deregistration, Divorce, Marriage, Move, NationalityChange, Recognition};
+    use WriteKind::{
+        Adoption, Death, Deregistration, Divorce, Marriage, Move, NationalityChange, Recognition, SpouseDeath,
+    };
     let is_dated = matches!(
         people.kind,
-        Death | Deregistration | Divorce | Marriage | Move | NationalityChange | Recognition
+        Adoption
+            | Death
+            | Deregistration
+            | Divorce
+            | Marriage
+            | Move
+            | NationalityChange
+            | Recognition
+            | SpouseDeath
     );
     if !is_dated || !people.has_current_rules() {
         return None;
     }
     let (all, source) = (people.facts(draft.after.uid), people.fact_source());
     let is_new = |it: &Option<FactSource>| it.as_ref() == Some(&source);
-    let has_document = |it: &Option<FactSource>| {
-        it.as_ref().is_some_and(|it| {
-            !it.document.is_empty() && it.document.to_lowercase() == source.document.to_lowercase()
-        })
-    };
+    let has_document = |it: &Option<FactSource>| act::is_same_document(people, it.as_ref());
     let is_outdated = |held: &Fact, on: Option<PartialDate>| {
         on.is_some_and(|on| surely_before(&years_after(&on, 1), &facts::known_from(held)))
     };
     for fact in &all {
-        let divorce = fact.ends.iter().find(|end| end.cause() == EndCause::Divorce && is_new(&end.recorded));
+        let divorce = fact.ends.iter().find(|end| couple::is_dissolution(end) && is_new(&end.recorded));
         let is_same_divorce = |old: &FactEnd| {
             old.annulled.is_some()
                 && has_document(&old.recorded)
@@ -80,18 +138,16 @@ pub(crate) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Opt
         if fact.ends.iter().any(is_same_divorce) || (is_new(&fact.recorded) && all.iter().any(is_same_fact)) {
             return Some(Doubt::AnnulledBefore);
         }
-        let was_corrected = |old: &Fact| {
-            (old.kind, old.number) == (fact.kind, fact.number)
-                && old.since != fact.since
-                && old.corrected.is_some()
-                && !has_document(&old.corrected)
-        };
-        // The original event would undo its correction.
+        let old = draft
+            .row
+            .iter()
+            .flat_map(|row| &row.facts)
+            .find(|old| (old.kind, old.number) == (fact.kind, fact.number));
         if is_new(&fact.corrected)
-            && has_document(&fact.recorded)
-            && draft.row.iter().flat_map(|row| &row.facts).any(was_corrected)
+            && people.corrects == 0
+            && old.is_some_and(|old| undoes_correction(people, old, fact))
         {
-            return Some(Doubt::EventDate);
+            return Some(Doubt::CorrectedBefore);
         }
         let is_stated = facts::revision(fact) == 0 && fact.since.is_none();
         if is_stated

@@ -2,12 +2,12 @@
 //! next marriage of one spouse is stored as an end in the facts of the other. [`settle`] computes those ends again after every change.
 
 use dancu_proto::registry::{
-    EndCause, Fact, FactEnd, FactKind, FactSource, MaritalStatus, Person, RelationKind,
+    Doubt, EndCause, Fact, FactEnd, FactKind, FactSource, MaritalStatus, Person, RelationKind, WriteKind,
 };
 
 use super::spouse::{confirms_marriage, names};
 use crate::command::transaction::drafts::Drafts;
-use crate::command::transaction::history::resolve_merges;
+
 use crate::command::transaction::links::{is_link, relation};
 use crate::command::view::{Step, View};
 use crate::facts;
@@ -41,13 +41,13 @@ pub(crate) fn counterpart<V: View>(
     uid: u64,
     fact: &Fact,
 ) -> Step<V, Option<(u64, usize)>> {
-    let other = if fact.other_uid == 0 { uid } else { resolve_merges(people.view, fact.other_uid)? };
+    let other = if fact.other_uid == 0 { uid } else { people.survivor(fact.other_uid)? };
     if other == uid {
         return Ok(None);
     }
     let (theirs, mut candidates) = (people.facts_of(other)?, Vec::new());
     for (position, it) in facts::valid(&theirs, fact.kind()).filter(|(_, it)| it.other_uid != 0) {
-        if resolve_merges(people.view, it.other_uid)? == uid {
+        if people.survivor(it.other_uid)? == uid {
             candidates
                 .push(((facts::revision(it) == facts::revision(fact), it.since == fact.since), position));
         }
@@ -65,15 +65,52 @@ pub(crate) fn settle<V: View>(people: &mut Drafts<'_, V>, uid: u64, field: &str)
         let theirs = people.facts_of(other)?;
         let (my_end, their_end) =
             (facts::own_end(&mine, &mine[position]), facts::own_end(&theirs, &theirs[their_position]));
-        people.change_facts(uid, |all, source| mirror(all, position, their_end, source));
+        people.change_facts(uid, |all, source| {
+            mirror(all, position, their_end, source);
+            follow_merge(all, position, other);
+        });
         let mut settled = theirs.clone();
         mirror(&mut settled, their_position, my_end, &people.fact_source());
+        follow_merge(&mut settled, their_position, uid);
         if settled != theirs {
             people.take(other, field, field)?;
             people.change_facts(other, |all, _| *all = settled);
         }
     }
     Ok(())
+}
+
+/// Like [`settle`], after a death has been dated. Warns if it no longer precedes the spouse's next marriage.
+pub(crate) fn settle_death<V: View>(people: &mut Drafts<'_, V>, uid: u64, field: &'static str) -> Step<V> {
+    let cause =
+        |all: Vec<Fact>| Some(facts::end_of(&all, &all[facts::last(&all, FactKind::Marriage)?])?.cause);
+    let before = cause(people.facts(uid));
+    settle(people, uid, field)?;
+    if (before, cause(people.facts(uid))) == (Some(EndCause::Death), Some(EndCause::Remarriage))
+        && people.may_warn(&[])
+    {
+        people.doubts.push((Doubt::EventDate, field));
+    }
+    Ok(())
+}
+
+/// Points a marriage that the record shows to the record into which the spouse has been merged.
+fn follow_merge(all: &mut [Fact], position: usize, spouse: u64) {
+    if all[position].other_uid != 0 && facts::is_shown(all, &all[position]) {
+        point_to(&mut all[position], spouse);
+    }
+}
+
+/// Points a fact about a registered relative to another record of that relative.
+pub(crate) fn point_to(fact: &mut Fact, uid: u64) {
+    fact.other_uid = uid;
+    fact.relative.iter_mut().filter(|it| is_link(it)).for_each(|it| it.person_uid = uid);
+}
+
+/// Whether an end of a marriage is an act of its own: a divorce, or the death of a spouse who has no record.
+pub(crate) fn is_dissolution(end: &FactEnd) -> bool {
+    end.cause() == EndCause::Divorce
+        || end.recorded.as_ref().is_some_and(|it| it.write() == WriteKind::SpouseDeath)
 }
 
 /// Stores the end that the spouse's own facts put to a marriage, if nothing ends it earlier.

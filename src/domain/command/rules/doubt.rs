@@ -17,7 +17,7 @@
 //! | `LATER_MARRIAGE`, `LATER_CHANGES`, `LATER_DEATH` | annulling an event, if the records have changed since then (`annul/`) |
 //! | all others | one specific kind of event; see that event's file |
 //!
-//! An annulment can raise only `LATER_MARRIAGE`, `LATER_CHANGES` and `LATER_DEATH`.
+//! An annulment can raise only `LATER_MARRIAGE`, `LATER_CHANGES`, `LATER_DEATH` and `HEAD_LEAVES`.
 //!
 //! Warnings are checked after all other rules. Each must be confirmed individually: a confirmation suppresses only the warning
 //! that it specifies.
@@ -103,7 +103,14 @@ fn is_unusual(doubt: Doubt) -> bool {
         || matches!(doubt, Doubt::MarriedAlready | Doubt::EarlierMarriage | Doubt::MarriageRecorded)
         || matches!(doubt, Doubt::MotherReplaced | Doubt::FatherReplaced | Doubt::AdoptersNotMarried)
         || matches!(doubt, Doubt::LeavesHousehold | Doubt::NoHead)
-        || matches!(doubt, Doubt::EarlierFact | Doubt::OlderThanRecord)
+        || matches!(
+            doubt,
+            Doubt::EarlierFact
+                | Doubt::OlderThanRecord
+                | Doubt::ActCorrected
+                | Doubt::SimilarAct
+                | Doubt::CitizenUnregistered
+        )
         || matches!(doubt, Doubt::MaritalStatusDropped | Doubt::NationalityDropped)
         || matches!(
             doubt,

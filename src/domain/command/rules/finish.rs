@@ -17,6 +17,7 @@ use super::{aliases, checks, doubt, lost_update};
 use crate::command::transaction::context::Applied;
 use crate::command::transaction::drafts::{Draft, Drafts};
 use crate::command::view::{Effect, Step, View};
+use crate::date::day_in_viet_nam;
 use crate::{facts, validate};
 
 /// Checks the changed drafts and turns them into effects.
@@ -67,7 +68,9 @@ pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         // `seen_revision` and `interactive` describe the request, not the new version, so they are not stored.
         let context = people.stamp.origin.context.clone();
         let written_by = RequestContext { seen_revision: 0, interactive: false, ..context };
+        let is_earlier = |ms: &u64| day_in_viet_nam(*ms) != day_in_viet_nam(people.stamp.counters.time_ms);
         let row = PersonRow {
+            opened_at_ms: previous.as_deref().map(facts::opened_at).filter(is_earlier).unwrap_or_default(),
             person: Some(after),
             written_at_ms: people.stamp.counters.time_ms,
             written_by: Some(written_by),

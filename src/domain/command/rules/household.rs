@@ -80,3 +80,20 @@ fn role_towards(head: &Facts, member: &Person, former: PreviousHead) -> Househol
         }),
     }
 }
+
+/// Whether a household has a head after the write, in which the drafted people in `joining` join it.
+pub(crate) fn has_head<V: View>(
+    people: &Drafts<'_, V>,
+    file: &str,
+    joining: &BTreeSet<u64>,
+) -> Step<V, bool> {
+    for uid in joining.iter().copied().chain(members(people, file)?) {
+        if people
+            .record(uid)?
+            .is_some_and(|it| it.residence_file_no == file && it.household_role() == HouseholdRole::Head)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}

@@ -1,10 +1,12 @@
 //! The rules that several kinds of write share. `finish.rs` applies those that hold for all of them.
 
+pub(super) mod act;
 pub(super) mod age;
 pub(super) mod aliases;
 pub(super) mod certificate;
 pub(super) mod checks;
 pub(super) mod chronology;
+pub(super) mod citizenship;
 pub(super) mod couple;
 pub(super) mod doubt;
 pub(super) mod duplicates;
@@ -12,6 +14,7 @@ pub(super) mod finish;
 pub(super) mod household;
 pub(super) mod identity;
 pub(super) mod lost_update;
+pub(super) mod parties;
 pub(super) mod plates;
 pub(super) mod protected_fields;
 pub(super) mod shared_key;

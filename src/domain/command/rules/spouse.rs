@@ -7,20 +7,32 @@
 //! Two people count as a couple if both records say MARRIED and each one's description of the spouse matches the other person.
 //! One of the two records may lack a description, but not both.
 
-use dancu_proto::registry::{MaritalStatus, MatchStrength, Person, RelatedPerson, RelationKind};
+use dancu_proto::registry::{FactKind, MaritalStatus, MatchStrength, Person, RelatedPerson, RelationKind};
 
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::history::resolve_merges;
 use crate::command::transaction::links::{is_link, relation};
 use crate::command::view::{Alias, Step, Stop, View};
-use crate::matching;
+use crate::{facts, matching};
 
 /// The maximum number of holders of a CMND number to compare.
 const HOLDERS: usize = 10;
 
 /// The uid of the registered spouse. In old logs, only a link counts.
 pub(crate) fn registered<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<u64>> {
-    registered_in(people, person, |uid| people.record(uid))
+    // A list may have reported the end of a marriage before its event arrives.
+    let unlisted = |mut person: Person| -> Step<V, Person> {
+        if person.marital_status() == MaritalStatus::DivorcedOrWidowed
+            && relation(&person, RelationKind::Spouse).is_some()
+        {
+            let all = people.facts_of(person.uid)?;
+            if facts::last(&all, FactKind::MaritalStatus).is_some_and(|it| facts::is_listed(&all[it])) {
+                person.set_marital_status(MaritalStatus::Married);
+            }
+        }
+        Ok(person)
+    };
+    registered_in(people, &unlisted(person.clone())?, |uid| people.record(uid)?.map(unlisted).transpose())
 }
 
 /// Like [`registered`], but reads other people's records with `read`, for example as of an earlier revision.

@@ -309,7 +309,7 @@ fn moves_and_a_death_keep_their_order() {
         assert_eq!(doubts(&mut r.clone(), confirming(&[EventDate]), wrong), NONE);
     }
     assert_eq!(warnings(&r, moves_to("Số 2", Some("2026-01-09"))), [Doubt::EarlierFact]);
-    assert_eq!(warnings(&r, moves_to("Số 2", Some("2026-01-10"))), NONE);
+    assert_eq!(warnings(&r, moves_to("Số 2", Some("2026-01-10"))), [Doubt::ActCorrected]);
     applied(&run(&mut r, dies(1, "2026-04-01")));
     for write in
         [sets_status(PhysicalStatusKind::Deceased, Some("2026-02")), redates(since, "Số 2", "2026-05")]
@@ -356,8 +356,13 @@ fn adoption_names_the_replaced_parents_and_adopters_who_are_no_couple() {
         (5, key(2), key(1), NONE),
         (5, key(2), key(3), &[AdoptersNotMarried]),
     ] {
-        let adoption =
-            event(Life::Adoption(Adoption { child: key(child), mother, father, birth_name: None }));
+        let adoption = event(Life::Adoption(Adoption {
+            child: key(child),
+            mother,
+            father,
+            birth_name: None,
+            ..Adoption::default()
+        }));
         assert_eq!(warnings(&r, adoption.clone()), expected);
         applied(&run(&mut r.clone(), adoption));
     }

@@ -42,7 +42,7 @@ pub(crate) fn run_as(register: &mut Register, context: RequestContext, write: Ki
 }
 
 pub(crate) fn event(life: Life) -> Kind {
-    Kind::Event(Event { event: Some(life), source: None }.into())
+    Kind::Event(Event { event: Some(life), ..Event::default() }.into())
 }
 
 pub(crate) fn key(uid: u64) -> Option<PersonKey> {
@@ -85,8 +85,12 @@ fn full_provenance_drops_its_oldest_source() {
         let correction = Correction { person: key(1), birth_name: Some(name), ..Correction::default() };
         let source = Some(Provenance { document: format!("{n}/2026"), ..Provenance::default() });
         let other_name = n % 2 == 1 || n > 0;
-        let outcome =
-            run(&mut r, Kind::Event(Event { event: Some(Life::Correction(correction)), source }.into()));
+        let outcome = run(
+            &mut r,
+            Kind::Event(
+                Event { event: Some(Life::Correction(correction)), source, ..Event::default() }.into(),
+            ),
+        );
         assert_eq!(applied(&outcome).2, other_name, "{n}");
     }
     let sources = record(&r, 1).provenance;
@@ -229,8 +233,15 @@ fn father_with_corrected_gender_may_adopt_as_the_mother() {
     applied(&run(&mut r, event(Life::Birth(Birth { child, father: key(1), ..Birth::default() }))));
     let correction = Correction { person: key(1), gender: Gender::Female.into(), ..Correction::default() };
     applied(&run(&mut r, event(Life::Correction(correction))));
-    let adopted =
-        |mother, father| event(Life::Adoption(Adoption { child: key(3), mother, father, birth_name: None }));
+    let adopted = |mother, father| {
+        event(Life::Adoption(Adoption {
+            child: key(3),
+            mother,
+            father,
+            birth_name: None,
+            ..Adoption::default()
+        }))
+    };
     // Without a new father, the father's place would be empty.
     assert_eq!(refused(&run(&mut r, adopted(key(1), None))), (EventConflict, "adoption.mother"));
     applied(&run(&mut r, adopted(key(1), key(2))));
@@ -253,7 +264,8 @@ fn parent_who_adopts_their_own_child_has_no_new_version() {
     let correction = Correction { person: key(1), gender: Gender::Female.into(), ..Correction::default() };
     applied(&run(&mut r, event(Life::Correction(correction))));
     let before = record(&r, 1);
-    let adoption = Adoption { child: key(3), mother: key(1), father: key(2), birth_name: None };
+    let adoption =
+        Adoption { child: key(3), mother: key(1), father: key(2), birth_name: None, ..Adoption::default() };
     let outcome = run_as(
         &mut r,
         RequestContext { confirmed: vec![Doubt::AdopterAge.into()], ..context() },

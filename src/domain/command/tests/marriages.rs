@@ -30,7 +30,8 @@ pub(crate) fn marries(one: u64, other: u64, on: &str) -> Kind {
 }
 
 pub(crate) fn marries_unregistered(one: u64, name: &str, on: &str) -> Kind {
-    let unregistered = Some(RelatedPerson { name: name.into(), ..RelatedPerson::default() });
+    let unregistered =
+        Some(RelatedPerson { name: name.into(), nationality: "SE".into(), ..RelatedPerson::default() });
     event(Life::Marriage(Marriage { one: key(one), other: None, on: Some(date(on)), unregistered }))
 }
 
@@ -168,7 +169,7 @@ fn day_before_other_events_is_doubted() {
     applied(&run(&mut r, marries(1, 2, "2026-06-01")));
     assert_eq!(doubts(&mut r, context(), dies(2, "1990-01-01")), [Doubt::EventDate]);
     let early = event(Life::Divorce(Divorce { one: key(1), other: key(2), on: Some(date("2026-05-01")) }));
-    assert_eq!(doubts(&mut r, context(), early), [Doubt::EventDate]);
+    assert_eq!(refused(&run(&mut r, early)), (EventConflict, "divorce.on"));
     assert_eq!(doubts(&mut r, context(), dies(2, "2026-06-02")), NONE);
     // A child, and a passport.
     let mut r = couple();

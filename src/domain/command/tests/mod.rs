@@ -1,5 +1,6 @@
 //! Scenario tests for the semantics of each command, run against the in-memory registry.
 
+mod acts;
 pub(super) mod audit;
 pub(super) mod consequences;
 pub(super) mod households;
@@ -8,6 +9,7 @@ pub(super) mod marriages;
 pub(super) mod model;
 pub(super) mod notices;
 pub(super) mod old_editions;
+mod outsiders;
 pub(super) mod people;
 pub(super) mod policies;
 pub(super) mod prelude;
@@ -19,6 +21,7 @@ pub(super) mod reach;
 pub(super) mod restrictions;
 pub(super) mod timelines;
 pub(super) mod views;
+mod village;
 pub(super) mod warnings;
 
 use ErrorReason::*;

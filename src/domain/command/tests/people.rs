@@ -174,7 +174,7 @@ fn permanent_move_stores_its_date() {
     applied(&run(&mut r, moves_to("Số 1", Some("2026-03-01"))));
     assert_eq!(moved_on(&r), Some(date("2026-03-01")));
     assert!(!applied(&run(&mut r, moves_to("Số 1", None))).2, "the same home keeps its date");
-    assert_eq!(doubts(&mut r, context(), moves_to("Số 1", Some("2026-02-01"))), NONE, "a correction");
+    assert_eq!(doubts(&mut r, context(), moves_to("Số 1", Some("2026-02-01"))), [Doubt::ActCorrected]);
     let earlier = || moves_to("Số 2", Some("2026-01-31"));
     assert_eq!(doubts(&mut r, context(), earlier()), [Doubt::EarlierFact]);
 

@@ -114,7 +114,7 @@ fn permission_for_an_event_includes_its_annulment() {
     let person = || Some(PersonKey { key: Some(Key::PersonUid(1)) });
     let day = Some(PartialDate { year: 2020, month: 1, day: 1 });
     let write = |life| {
-        Op::Write(Write { write: Some(Kind::Event(Event { event: Some(life), source: None }.into())) })
+        Op::Write(Write { write: Some(Kind::Event(Event { event: Some(life), ..Event::default() }.into())) })
     };
     let card = CredentialKey { r#type: CredentialType::IdentityCard.into(), number: "C1".into() };
     let lives = |reinstate| {
@@ -184,7 +184,7 @@ fn new_record_cannot_contain_credentials_that_its_writer_may_not_issue() {
     for (person, part) in [(with_card, "credentials"), (with_account, "eid_account")] {
         let child = Some(person.clone());
         let born = Life::Birth(Birth { child, ..Birth::default() });
-        let born = Write { write: Some(Kind::Event(Event { event: Some(born), source: None }.into())) };
+        let born = Write { write: Some(Kind::Event(Event { event: Some(born), ..Event::default() }.into())) };
         for (write, at) in [(create(person), "person"), (born, "birth.child")] {
             let refusal = licensed(&mut register, Op::Write(write));
             assert_eq!(refusal, format!("OPERATION_NOT_PERMITTED {at}.{part}"));
@@ -232,7 +232,8 @@ fn reply_reveals_only_people_in_the_writers_provinces() {
     let scoped = Agency { provinces: vec!["79".into()], ..agency() };
     let mut register = register(&[Operation::Death, Operation::Patch], &[PersonField::PhoneNumbers], scoped);
     let uid = |uid| Some(PersonKey { key: Some(Key::PersonUid(uid)) });
-    let event = |life| Write { write: Some(Kind::Event(Event { event: Some(life), source: None }.into())) };
+    let event =
+        |life| Write { write: Some(Kind::Event(Event { event: Some(life), ..Event::default() }.into())) };
     let old = |uid, numbers: &[&str]| {
         let old_id_numbers = numbers.iter().map(|number| (*number).into()).collect();
         patch(Key::PersonUid(uid), &["old_id_numbers"], Person { old_id_numbers, ..Person::default() }, 0)
@@ -307,7 +308,7 @@ fn moved(uid: u64, to: &str) -> Write {
         kind: ResidenceKind::Permanent.into(),
         ..Move::default()
     };
-    Write { write: Some(Kind::Event(Event { event: Some(Life::Move(event)), source: None }.into())) }
+    Write { write: Some(Kind::Event(Event { event: Some(Life::Move(event)), ..Event::default() }.into())) }
 }
 
 fn consent(id: &str) -> Op {

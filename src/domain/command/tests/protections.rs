@@ -324,7 +324,13 @@ fn adoption_removes_the_child_that_a_replaced_parent_states_by_personal_id() {
             of(Gender::Male, 1978),
         ];
         let mut r = register(people, &[], &[]);
-        let adoption = Adoption { child: key(3), mother: new_mother, father: new_father, birth_name: None };
+        let adoption = Adoption {
+            child: key(3),
+            mother: new_mother,
+            father: new_father,
+            birth_name: None,
+            ..Adoption::default()
+        };
         applied(&send(&mut r, event(Life::Adoption(adoption))));
         assert_eq!([1, 2].map(|uid| record(&r, uid).relations), lost.map(|n: usize| children[n..].to_vec()));
     }

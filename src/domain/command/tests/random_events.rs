@@ -163,7 +163,7 @@ pub(crate) fn check(register: &Register) {
         if person.household_role() == HouseholdRole::Head {
             assert!(heads.insert(&person.residence_file_no), "person {uid}: a household has one head");
         }
-        for relation in &person.relations {
+        for relation in person.relations.iter().filter(|it| it.person_uid != 0) {
             let other = register.persons[&relation.person_uid].person.as_ref().expect("a row has a person");
             assert!(
                 other.relations.iter().any(|back| is_reverse_link(relation, back, uid)),

@@ -86,7 +86,7 @@ pub(crate) fn recognizes(child: u64, parent: u64, is_father: bool, on: &str) -> 
     event(Life::Recognition(Recognition { child: key(child), mother, father, on: Some(date(on)) }))
 }
 
-fn annuls(uid: u64, kind: FactKind, relative: u64) -> Kind {
+pub(crate) fn annuls(uid: u64, kind: FactKind, relative: u64) -> Kind {
     let relative = key(relative).filter(|_| relative != 0);
     let annul = AnnulFact {
         person: key(uid),
@@ -104,7 +104,7 @@ pub(crate) fn facts_of(r: &Register, uid: u64) -> Vec<Fact> {
 }
 
 /// Two men (1 and 3) and a woman (2), after these events.
-fn after(events: impl IntoIterator<Item = Kind>) -> Register {
+pub(crate) fn after(events: impl IntoIterator<Item = Kind>) -> Register {
     let mut r = register([
         Person { personal_id: NUMBER.into(), ..citizen("An", Gender::Male, "1960-01-02") },
         citizen("Ba", Gender::Female, "1962-01-02"),
@@ -116,7 +116,7 @@ fn after(events: impl IntoIterator<Item = Kind>) -> Register {
     r
 }
 
-fn verdict(r: &Register, uid: u64, (attribute, value): (Attribute, Value), on: &str) -> Verdict {
+pub(crate) fn verdict(r: &Register, uid: u64, (attribute, value): (Attribute, Value), on: &str) -> Verdict {
     let claim =
         Claim { attribute: attribute.into(), value: Some(value), on: Some(date(on)), ..Claim::default() };
     let all = facts::of_row(&r.persons[&uid]);
@@ -130,15 +130,15 @@ fn verdict(r: &Register, uid: u64, (attribute, value): (Attribute, Value), on: &
     .verdict()
 }
 
-fn married() -> (Attribute, Value) {
+pub(crate) fn married() -> (Attribute, Value) {
     (Attribute::MaritalStatus, Value::MaritalStatus(MaritalStatus::Married.into()))
 }
 
-fn lives_at(detail: &str) -> (Attribute, Value) {
+pub(crate) fn lives_at(detail: &str) -> (Attribute, Value) {
     (Attribute::PermanentResidence, Value::Address(at("00070", detail).unwrap()))
 }
 
-fn issues(uid: u64, kind: CredentialType, authority: &str, on: &str) -> Kind {
+pub(crate) fn issues(uid: u64, kind: CredentialType, authority: &str, on: &str) -> Kind {
     let credential = Credential {
         r#type: kind.into(),
         number: NUMBER.into(),
@@ -208,8 +208,10 @@ fn marriage_before_another_needs_confirmation_until_its_end_is_known() {
 #[test]
 fn events_of_one_day_apply_in_the_order_of_their_arrival() {
     let (mut r, on) = (after([]), "2020-03-04");
-    for man in [1, 1, 3, 1] {
-        for write in [marries(man, 2, on), divorces(2, man, on)] {
+    for (n, man) in [1, 1, 3, 1].into_iter().enumerate() {
+        for write in
+            [marries(man, 2, on), divorces(2, man, on)].map(|it| documented(it, &format!("{n}/2020")))
+        {
             let changes = [(); 2].map(|()| applied(&run(&mut r, write.clone())).2);
             assert_eq!(changes, [true, false]);
         }
@@ -317,7 +319,7 @@ fn nobody_has_a_status_before_birth_and_a_newborn_has_a_nationality_from_it() {
     );
 }
 
-fn documented(write: Kind, document: &str) -> Kind {
+pub(crate) fn documented(write: Kind, document: &str) -> Kind {
     let Kind::Event(mut event) = write else { panic!("an event") };
     event.source = Some(Provenance { document: document.into(), ..Provenance::default() });
     Kind::Event(event)
@@ -326,9 +328,9 @@ fn documented(write: Kind, document: &str) -> Kind {
 #[test]
 fn change_of_a_date_cannot_silently_rewrite_the_past() {
     let (first, corrected) =
-        (documented(marries(1, 2, "2005"), "K1"), documented(marries(1, 2, "2004"), "K2"));
+        (documented(marries(1, 2, "2005"), "K1"), documented(marries(1, 2, "2004"), "K1"));
     let mut r = after([first.clone(), corrected, dies(1, "2020")]);
-    assert!(doubts(&mut r, context(), first).contains(&Doubt::EventDate));
+    assert!(doubts(&mut r, context(), first).contains(&Doubt::CorrectedBefore));
     let mut earlier = record(&r, 1);
     earlier.physical_status.iter_mut().for_each(|status| status.since = Some(date("2003")));
     let redates = patch(Key::PersonUid(1), &["physical_status"], earlier, 0).write.unwrap();

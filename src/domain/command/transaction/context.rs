@@ -34,7 +34,14 @@ impl<'a, V> CommandContext<'a, V> {
     /// The context of the command's write at `position`.
     pub(crate) fn write_context(&self, position: usize) -> WriteContext<'a> {
         let Self { counters, origin, .. } = *self;
-        WriteContext { revision: counters.revision + 1, origin, position, counters, named: None }
+        WriteContext {
+            revision: counters.revision + 1,
+            origin,
+            position,
+            counters,
+            named: None,
+            confirms_stay: false,
+        }
     }
 }
 
@@ -61,6 +68,8 @@ pub(crate) struct WriteContext<'a> {
     pub(crate) counters: Counters,
     /// The people that earlier writes of the same all-or-nothing batch have drafted. They must not appear again.
     pub(crate) named: Option<&'a BTreeSet<u64>>,
+    /// Whether the write is the approval of a stay that has been recorded already.
+    pub(crate) confirms_stay: bool,
 }
 
 impl WriteContext<'_> {

@@ -38,6 +38,14 @@ pub(crate) struct Drafts<'a, V: View> {
     pub(crate) grounds: Option<&'a Grounds>,
     /// Whether lookups may also find people outside the writer's provinces.
     pub(crate) from_anywhere: bool,
+    /// The people outside them whom lookups may find in any case. See `rules::parties`.
+    pub(crate) outsiders: Vec<u64>,
+    /// The number of the fact that the event corrects, or 0.
+    pub(crate) corrects: u32,
+    /// The revision of that fact, which identifies the act among the facts of its other parties.
+    pub(crate) corrected_act: Option<u64>,
+    /// Whether the event may correct another agency's act.
+    pub(crate) may_undo: bool,
     /// Whether the write is part of an import, which is not checked for probable duplicates.
     pub(crate) is_import: bool,
     /// Whether the writer may learn why this write is rejected, and can therefore confirm its plausibility warnings.
@@ -102,6 +110,10 @@ impl<'a, V: View> Drafts<'a, V> {
             kind: WriteKind::Create,
             grounds: None,
             from_anywhere: false,
+            outsiders: Vec::new(),
+            corrects: 0,
+            corrected_act: None,
+            may_undo: false,
             is_import: false,
             sees_warnings: false,
             annuls: None,
@@ -143,7 +155,9 @@ impl<'a, V: View> Drafts<'a, V> {
     /// Checks that the writer may refer to this person. Relatives that a write reaches through links are exempt.
     fn may_touch(&self, row: &PersonRow, field: &str) -> Result<(), Rejection> {
         match &row.person {
-            Some(person) if !self.from_anywhere => self.stamp.origin.licence.may_touch(person, field),
+            Some(person) if !self.from_anywhere && !self.outsiders.contains(&person.uid) => {
+                self.stamp.origin.licence.may_touch(person, field)
+            }
             _ => Ok(()),
         }
     }
@@ -271,7 +285,7 @@ impl<'a, V: View> Drafts<'a, V> {
         let draft = &self.drafts[&uid];
         let stored = || {
             let (row, before) = draft.row.as_ref().zip(draft.before())?;
-            Some(facts::of(&row.facts, before, row.written_at_ms))
+            Some(facts::of(&row.facts, before, facts::opened_at(row)))
         };
         let mut all = draft.facts.clone().or_else(stored).unwrap_or_default();
         facts::translate(&mut all, &draft.after, &self.fact_source());
@@ -296,11 +310,40 @@ impl<'a, V: View> Drafts<'a, V> {
         let mut all = before.clone();
         let result = change(&mut all, &self.fact_source());
         if all != before {
-            let draft = self.drafts.get_mut(&uid).expect("an operation edits whom it drafted");
-            facts::project(&all, &mut draft.after);
-            draft.facts = Some(all);
+            self.set_facts(uid, all);
         }
         result
+    }
+
+    /// Replaces the facts of a drafted person, and computes the record from them.
+    pub(crate) fn set_facts(&mut self, uid: u64, mut all: Vec<Fact>) {
+        facts::stays::settle(&mut all, &self.fact_source());
+        let draft = self.drafts.get_mut(&uid).expect("an operation edits whom it drafted");
+        facts::project(&all, &mut draft.after);
+        draft.facts = Some(all);
+    }
+
+    /// The uid that a uid leads to after all merges, including what this write has done to them.
+    pub(crate) fn survivor(&self, mut uid: u64) -> Step<V, u64> {
+        loop {
+            let into = match self.drafts.get(&uid) {
+                Some(draft) => Some(draft.after.merged_into),
+                None => self
+                    .view
+                    .person(uid)
+                    .map_err(Stop::View)?
+                    .and_then(|row| Some(row.person.as_ref()?.merged_into)),
+            };
+            let Some(into @ 1..) = into else { return Ok(uid) };
+            uid = into;
+        }
+    }
+
+    /// Whether the writer had access to a drafted person before the write.
+    pub(crate) fn had_access(&self, uid: u64) -> bool {
+        self.drafts[&uid]
+            .before()
+            .is_none_or(|before| self.stamp.origin.licence.may_touch(before, "").is_ok())
     }
 
     /// Gives a drafted person a new version, even if the record does not change.

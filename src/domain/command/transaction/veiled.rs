@@ -154,6 +154,14 @@ impl<'a, V: View> Veiled<'a, V> {
         let restored =
             (before.merged_into == 0).then(|| visible.restore(&all, &row.facts, veil.unwrap_or_default()));
         row.facts = facts::to_store((stored, before), restored, after, source);
+        // The annulment of a merge also takes back the facts that its writer could not see.
+        let merge =
+            row.annuls.as_ref().filter(|_| source.write() == WriteKind::AnnulMerge).map(|it| it.revision);
+        if row.facts.iter().any(|it| Some(facts::merged_at(it)) == merge) {
+            row.facts = facts::of_row(row);
+            row.facts.retain(|it| Some(facts::merged_at(it)) != merge);
+            row.person.iter_mut().for_each(|after| facts::project(&row.facts, after));
+        }
         Ok(())
     }
 
@@ -178,19 +186,17 @@ impl<'a, V: View> Veiled<'a, V> {
                 self.protect_newborn(after)?;
                 continue;
             };
-            let mut earlier_home = None;
-            if let Some(veil) = self.veil(stored)? {
-                if self.is_provincial && veil.hides_whereabouts() {
+            let (mut earlier_home, veil, file) = (None, self.veil(stored)?, before.residence_file_no.clone());
+            if let Some(veil) = veil {
+                if source.write() == WriteKind::Merge {
+                    // The writer cannot tell whether the duplicate's residences are later than the hidden ones.
+                    veil.hide_values(after);
+                } else if self.is_provincial && veil.hides_whereabouts() {
                     discard_replacements(after, before);
                 } else if self.has_facts && veil.hides_whereabouts() && source.write() == WriteKind::Move {
-                    earlier_home = take_earlier_home(after, before);
+                    earlier_home = take_earlier_home(after, stored);
                 }
                 restore(after, before, veil, &self.today());
-                households.push((
-                    after.uid,
-                    before.residence_file_no.clone(),
-                    after.residence_file_no.clone(),
-                ));
             }
             if before.merged_into != 0 && after.merged_into == 0 {
                 // Nothing tells which of the two people a protection of the merged record was meant for.
@@ -204,6 +210,9 @@ impl<'a, V: View> Veiled<'a, V> {
             }
             if let Some(home) = earlier_home {
                 facts::add_earlier_home(Arc::make_mut(row), home, source);
+            }
+            if let Some(after) = row.person.as_ref().filter(|_| veil.is_some()) {
+                households.push((after.uid, file, after.residence_file_no.clone()));
             }
         }
         households.into_iter().for_each(|(uid, old, new)| reindex(&mut applied.effects, uid, old, new));
@@ -290,6 +299,7 @@ impl<'a, V: View> Veiled<'a, V> {
             let row = Arc::new(PersonRow {
                 person: Some(survivor),
                 facts: previous.facts.clone(),
+                opened_at_ms: facts::opened_at(&previous),
                 ..duplicate.clone()
             });
             applied.effects.insert(0, Effect::PutPerson { row, previous: Some(previous) });
@@ -327,15 +337,24 @@ fn restore(after: &mut Person, stored: &Person, veil: Veil, today: &PartialDate)
     join_lists(after, stored, &written, today);
 }
 
-/// Removes a permanent residence that began before the hidden one from a record, and returns it as a fact.
-fn take_earlier_home(after: &mut Person, stored: &Person) -> Option<Fact> {
-    let since = after.permanent_residence_since?;
-    surely_before(&since, &stored.permanent_residence_since?).then(|| Fact {
-        address: after.permanent_residence.take(),
-        residence_file_no: std::mem::take(&mut after.residence_file_no),
-        household_role: std::mem::take(&mut after.household_role),
-        ..facts::new(FactKind::PermanentResidence, Some(since))
-    })
+/// Removes a permanent residence from a record and returns it as a fact, if it precedes the hidden one or only repeats it.
+fn take_earlier_home(after: &mut Person, stored: &PersonRow) -> Option<Fact> {
+    let home = Fact {
+        address: Some(after.permanent_residence.clone()?),
+        residence_file_no: after.residence_file_no.clone(),
+        household_role: after.household_role,
+        ..facts::new(FactKind::PermanentResidence, after.permanent_residence_since)
+    };
+    let all = facts::of_row(stored);
+    let [previous, next] = facts::neighbors(&all, &home);
+    let is_present = facts::homes::at_present_address(&all)
+        .any(|it| [previous, next].contains(&Some(it)) && facts::homes::share_address(&all[it], &home));
+    if !is_present {
+        next?;
+        (after.residence_file_no, after.household_role) = Default::default();
+    }
+    after.permanent_residence = None;
+    Some(home)
 }
 
 /// Gives a survivor the duplicate's whereabouts, except for the household and ended stays. Its own values take precedence.

@@ -11,6 +11,7 @@ use super::write;
 use crate::command::transaction::context::CommandContext;
 use crate::command::transaction::veiled::Veiled;
 use crate::command::view::{Decision, Effect, Step, Stop, View, decision};
+use crate::policy::outsiders;
 use crate::{editions, validate};
 
 /// The most records in a preview.
@@ -67,6 +68,9 @@ fn preview<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Vec<Re
                 after: Some(visible(after)),
                 generates_personal_id,
             });
+        } else if !outsiders::parties(write).is_empty() {
+            // A part of the changes would pass for all of them. Without a preview, clients show the write itself.
+            return Ok(Vec::new());
         }
     }
     changes.sort_by_key(|change| change.after.as_ref().is_none_or(|it| it.uid != applied.written.person_uid));

@@ -207,7 +207,7 @@ fn changed_fields(before: Option<&PersonRow>, after: &PersonRow) -> Vec<i32> {
     static NOBODY: LazyLock<Person> = LazyLock::new(Person::default);
     static FIELDS: LazyLock<Vec<PersonField>> =
         LazyLock::new(|| (1..64).filter_map(|number| PersonField::try_from(number).ok()).collect());
-    let past: Vec<_> = facts::fields_changed_at(&after.facts, revision_of(after)).collect();
+    let past: Vec<_> = facts::fields_changed_since(&after.facts, revision_of(after)).collect();
     let [before, after] =
         [before, Some(after)].map(|row| row.and_then(|row| row.person.as_ref()).unwrap_or(&NOBODY));
     FIELDS
@@ -285,6 +285,7 @@ fn kind_of_event(event: &Life) -> WriteKind {
         Life::Death(_) => WriteKind::Death,
         Life::Marriage(_) => WriteKind::Marriage,
         Life::Divorce(_) => WriteKind::Divorce,
+        Life::SpouseDeath(_) => WriteKind::SpouseDeath,
         Life::Move(_) => WriteKind::Move,
         Life::Correction(_) => WriteKind::Correction,
         Life::Adoption(_) => WriteKind::Adoption,

@@ -9,17 +9,22 @@ use dancu_proto::registry::{ErrorReason, Event, Person, Write};
 use super::{requests, trail};
 use crate::command::events::{adoption, birth, correction, death, divorce, marriage, nationality, residence};
 use crate::command::records::{create, credential, eid, merge, numbers, protection, replace, status};
-use crate::command::rules::finish;
+use crate::command::rules::{finish, parties};
 use crate::command::transaction::context::{Applied, WriteContext};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::veiled::Veiled;
-use crate::command::view::{Step, Stop, View};
+use crate::command::view::{Effect, Step, Stop, View};
 use crate::command::{annul, replay};
-use crate::validate;
+use crate::{editions, validate};
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
 pub(crate) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
     let mut applied = decide_veiled(view, stamp, write)?;
+    for effect in &mut applied.effects {
+        if let Effect::PutPerson { row, .. } = effect {
+            editions::fit(row)?;
+        }
+    }
     requests::follow(view, stamp, write, &mut applied)?;
     Ok(applied)
 }
@@ -28,8 +33,11 @@ fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> 
     let view = Veiled::new(view, stamp.origin.licence, stamp.counters);
     let mut people = Drafts::new(&view, stamp);
     people.sees_warnings = stamp.origin.licence.may_know_why(write);
+    people.may_undo = stamp.origin.licence.may_undo(write);
     people.kind = trail::kind_of_write(write);
-    match validate::frame(write, stamp.counters.level)? {
+    let kind = validate::frame(write, stamp.counters.level)?;
+    let strangers = parties::admit(&mut people, write)?;
+    match kind {
         Kind::Create(c) => create::create(&mut people, c)?,
         Kind::Update(u) => replace::update(&mut people, u)?,
         Kind::Patch(p) => replace::patch(&mut people, p)?,
@@ -42,6 +50,7 @@ fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> 
         Kind::Eid(e) => eid::change(&mut people, e)?,
         Kind::SetProtection(s) => protection::set(&mut people, s)?,
     }
+    parties::check_own_act(&people, &strangers)?;
     let source = view.has_met_protection().then(|| people.fact_source());
     view.settle(finish::finish(people)?, &source.unwrap_or_default()).map_err(Stop::View)
 }
@@ -55,24 +64,21 @@ pub(crate) fn add<V: View>(view: &V, stamp: &WriteContext<'_>, person: Person) -
 }
 
 fn event<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Event) -> Step<V> {
-    people.source = event.source.as_ref();
+    (people.source, people.corrects) = (event.source.as_ref(), event.corrects);
     let is_legacy = !people.has_current_rules();
     match &event.event {
         Some(Life::Death(d)) if is_legacy => replay::death(people, d),
         Some(Life::Marriage(m)) if is_legacy => replay::marriage(people, m),
         Some(Life::Divorce(d)) if is_legacy => replay::divorce(people, d),
+        Some(Life::Move(m)) if is_legacy => replay::change_residence(people, m),
         Some(Life::AnnulDeath(a)) if is_legacy => annul::old_death::annul(people, a),
         Some(Life::AnnulMarriage(a)) if is_legacy => annul::old_marriage::annul(people, a),
         Some(Life::Birth(b)) => birth::birth(people, b),
         Some(Life::Death(d)) => death::death(people, d),
         Some(Life::Marriage(m)) => marriage::marriage(people, m),
         Some(Life::Divorce(d)) => divorce::divorce(people, d),
-        Some(Life::Move(m)) => {
-            // A person who moves into the writer's province is still registered in another one, so the lookup must find them.
-            people.from_anywhere =
-                m.to.as_ref().is_some_and(|to| people.stamp.origin.licence.covers_address(to));
-            if is_legacy { replay::change_residence(people, m) } else { residence::change(people, m) }
-        }
+        Some(Life::SpouseDeath(d)) => divorce::widow(people, d),
+        Some(Life::Move(m)) => residence::change(people, m),
         Some(Life::Correction(c)) => correction::correct(people, c),
         Some(Life::Adoption(a)) => adoption::adopt(people, a),
         Some(Life::AnnulDeath(a)) => annul::death(people, a),

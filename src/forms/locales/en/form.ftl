@@ -10,7 +10,7 @@ form-invalid-choice = expected one of the list
 
 ## Hints
 
-form-person-hint = personal ID, CMND number or the QR code of a card; or a full name to look up
+form-person-hint = personal ID, CMND number or the QR code of a card; or a full name to look up. From elsewhere: personal ID, name, birth date
 
 ## Values that conflict. A form drops the clause that names an option
 
@@ -53,3 +53,5 @@ inherited-nothing = not recorded
 inherited-unreadable = The values that the child inherited could not be read. Please check the child's record.
 value-invalid-fact-number = must be a whole number from 1
 value-invalid-commune = expected a commune as it is today: its 5-digit code, or its name and province
+value-invalid-party = expected a number alone, or a personal ID, name and birth date, as in “001190987654, Lê Thị Mai, 17/05/1990”
+conflict-number-only = this change cannot compare a name and birth date: give the number alone

@@ -10,7 +10,7 @@ form-invalid-choice = hãy chọn trong danh sách
 
 ## Hints
 
-form-person-hint = số định danh cá nhân, số CMND, mã QR của thẻ; hoặc nhập họ tên rồi bấm Tra cứu
+form-person-hint = số định danh cá nhân, số CMND, mã QR của thẻ; hoặc nhập họ tên rồi bấm Tra cứu. Người ở nơi khác: số định danh, họ tên, ngày sinh
 
 ## Values that conflict. A form drops the clause that names an option
 
@@ -53,3 +53,5 @@ inherited-nothing = chưa có thông tin
 inherited-unreadable = Không đọc được những thông tin lấy theo cha mẹ. Hãy kiểm tra hồ sơ của trẻ.
 value-invalid-fact-number = phải là số nguyên từ 1 trở lên
 value-invalid-commune = hãy nhập xã, phường theo danh mục hiện hành: mã 5 chữ số, hoặc tên kèm tên tỉnh
+value-invalid-party = hãy nhập riêng số, hoặc số định danh, họ tên và ngày sinh, như “001190987654, Lê Thị Mai, 17/05/1990”
+conflict-number-only = việc này không đối chiếu được họ tên và ngày sinh: hãy chỉ nhập số

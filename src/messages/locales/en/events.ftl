@@ -50,7 +50,7 @@ parent-father-gender = a father is recorded as a man
 parent-not-older = a parent is born before the child, as far as both dates tell
 # At cluster versions 0 and 1.
 death-already-recorded-v0 = the record says DECEASED already, since another day
-death-already-recorded = the record says DECEASED already, since another day. To correct the day, patch physical_status with the right one in since
+death-already-recorded = the record says DECEASED already, since another day. To correct the day, send the death again with its document, or patch physical_status with the right one in since
 
 ## Marriages
 
@@ -140,3 +140,15 @@ claim-date-values = the date must have a month and a day, and must not be in the
 note-date-undetermined = the recorded dates do not establish the value on that day
 write-needs-cluster-version = writes need cluster version 5 or later, but the cluster is at version { $current }. Nothing was changed; `dancu cluster upgrade` shows what is missing
 write-upgrade-blocked = writes need cluster version 5 or later, but these nodes are down, run an earlier release or hold the version: { $nodes }. Nothing was changed; see `dancu cluster upgrade`
+party-not-named = must be a personal ID by which the event identifies a person
+party-differs = the record with this number has another name or birth date. Compare every digit with the card
+party-not-found = no person has this number, name and birth date
+party-needs-resident = no such person lives in the agency's area. A person from elsewhere can only move in, or take part in a resident's event
+corrects-no-such-fact = the person has no fact with this number that this event can correct
+corrects-unsupported = this kind of event corrects no fact by its number
+marriage-other-document = this couple's marriage is recorded with another date and document. If they married again, record the divorce first. To correct the date, give the marriage's document or its number in the list of facts
+divorce-before-marriage = this date precedes the recorded marriage. Correct the date of that marriage, or record an earlier one first
+spouse-death-registered = the spouse has a record. Record the death of that person instead
+corrects-other-agency = this would correct an event that another agency has recorded, which needs approval. Give the number of its fact; or for a new event, another document
+adoption-before-parent = the child got the present parent after this date. Annul that parentage first, and record the events in their order
+stays-need-cluster-version = more than eight temporary residences need cluster version 6; see `dancu cluster upgrade`

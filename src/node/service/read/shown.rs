@@ -2,7 +2,7 @@
 //! administrative units that the caller requested: those from before or after the reorganization of July 2025.
 
 use dancu_domain::fields::Fields;
-use dancu_domain::units;
+use dancu_domain::{facts, units};
 use dancu_proto::registry::{Fact, PartialDate, Person, ReadOptions, UnitEdition};
 use dancu_proto::store::PersonRow;
 use tonic::Status;
@@ -30,10 +30,11 @@ impl LicensedView {
     ///
     /// # Errors
     /// See [`LicensedView::failed`].
-    pub fn facts(&self, uid: u64) -> Result<(Vec<Fact>, Option<PartialDate>), Status> {
+    pub fn facts(&self, uid: u64, today: &PartialDate) -> Result<(Vec<Fact>, Option<PartialDate>), Status> {
         let read = self.state.clone().of_fields(Fields::ALL).history(uid, 0, 1, usize::MAX);
         let row = read.map_err(|error| self.failed(&error))?.0.pop().unwrap_or_default();
-        Ok((row.facts, row.person.and_then(|person| person.birth_date)))
+        let born = row.person.as_ref().and_then(|person| person.birth_date);
+        Ok((facts::for_claims(row, today), born))
     }
 
     /// The versions of a record: see [`StateView::history`](crate::raft::StateView::history).

@@ -73,3 +73,5 @@ facts-end-term = its term
 facts-end-adoption = adoption
 facts-end-removed = an update
 facts-end-replaced = replaced by an event
+facts-end-unconfirmed = not confirmed
+facts-confirmed = confirmed: { $source }

@@ -65,3 +65,4 @@ write-action-correct = report closed as corrected
 write-action-reject = change request rejected
 write-action-withdraw = change request withdrawn
 write-kind-change-request = step of a change request
+write-kind-spouse-death = death of a spouse

@@ -73,3 +73,5 @@ facts-end-term = hết thời hạn
 facts-end-adoption = nuôi con nuôi
 facts-end-removed = cập nhật hồ sơ
 facts-end-replaced = được thay bằng sự kiện khác
+facts-end-unconfirmed = chưa được xác nhận
+facts-confirmed = đã xác nhận: { $source }

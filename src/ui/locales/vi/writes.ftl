@@ -65,3 +65,4 @@ write-action-correct = xác nhận đã điều chỉnh
 write-action-reject = từ chối yêu cầu
 write-action-withdraw = rút yêu cầu
 write-kind-change-request = xử lý yêu cầu điều chỉnh
+write-kind-spouse-death = vợ hoặc chồng chết

@@ -148,6 +148,14 @@ impl Subject<'_> {
             "annul-parent" => person.relations.iter().any(is_linked_parent),
             "marriage" => is_present && !is_married && !self.is_under(marriage_age),
             "divorce" => !is_dead && is_married,
+            "widow" => {
+                !is_dead
+                    && is_married
+                    && !person
+                        .relations
+                        .iter()
+                        .any(|it| it.kind() == RelationKind::Spouse && it.person_uid != 0)
+            }
             "adoption" => is_present,
             "number" => person.personal_id.is_empty(),
             "annul-death" => !is_present,

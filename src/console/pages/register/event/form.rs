@@ -99,8 +99,12 @@ impl Sheet<'_> {
         use ErrorReason as R;
         let wrong = [R::PersonNotFound, R::AmbiguousKey, R::CredentialNotFound, R::IdStructureInvalid];
         self.found.0.iter().filter_map(move |(field, row, found)| match found {
-            // An agency may record the move of a person from elsewhere, whom it cannot look up.
-            Match::Failed(R::PersonNotFound) if self.form.kind == "move" => None,
+            // An agency may move in a person whom it cannot look up, or annul its own act about them.
+            Match::Failed(R::PersonNotFound)
+                if self.form.kind == "move" || self.form.kind.starts_with("annul-") =>
+            {
+                None
+            }
             Match::Failed(reason) if wrong.contains(reason) => {
                 Some(Mistake { row: *row, ..Mistake::of(field, problem::words(*reason)) })
             }

@@ -65,13 +65,15 @@ pub async fn numbered(client: &Client, context: &Context, form: &Form, entries: 
     for stated in form.stated(&entries.entered()) {
         if let (Input::Person, Ok(key)) = (&stated.field.input, json::read_value::<PersonKey>(&stated.value))
         {
-            fields.push((stated.field.name.clone(), stated.row));
+            fields.push((stated.field.name.clone(), stated.row, stated.party.is_some()));
             keys.push(key);
         }
     }
     let people = people::named(&context.client(client), keys, ReadOptions::default()).await;
-    let matches = fields.into_iter().zip(people).map(|((name, row), person)| {
-        (name, row, person.map_or_else(Match::Failed, |named| Match::Person(named.into())))
+    let matches = fields.into_iter().zip(people).filter_map(|((name, row, has_name), person)| match person {
+        // The person may live elsewhere. The registry compares the name when it checks the event.
+        Err(ErrorReason::PersonNotFound) if has_name => None,
+        person => Some((name, row, person.map_or_else(Match::Failed, |named| Match::Person(named.into())))),
     });
     Matches(matches.collect())
 }

@@ -103,11 +103,12 @@ impl Review {
     pub fn completed(&self, context: RequestContext) -> RequestContext {
         let confirmed = self.doubts.iter().map(|doubt| (*doubt).into()).collect();
         // A notice about a stranger would reject the write without a reason that the user could confirm.
-        let interactive = !self.has_stranger();
+        let movers = self.entries.all("id").filter(|it| !it.trim().is_empty()).count();
+        let interactive = !self.has_stranger() && self.found.0.len() >= movers;
         RequestContext { confirmed, seen_revision: self.seen, interactive, ..context }
     }
 
-    /// Whether the event is the move of somebody from elsewhere, whose record the agency may not read.
+    /// Whether the event gives only the number of somebody from elsewhere, whose record the agency may not read.
     fn has_stranger(&self) -> bool {
         self.found
             .0

@@ -5,6 +5,7 @@ use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::{
     ChangeRequestKind as Kind, ErrorReason, Person, PersonField, ResidenceKind, Write,
 };
+use dancu_proto::store::PersonRow;
 
 use super::files::Filed;
 use super::follow::move_of;
@@ -12,7 +13,7 @@ use super::{Desk, people_of};
 use crate::command::transaction::context::Applied;
 use crate::command::transaction::veiled::Veiled;
 use crate::command::view::{Effect, Step, Stop, View, revision_of, uid_of};
-use crate::{access, requests};
+use crate::{access, date, facts, requests};
 
 impl<V: View> Desk<'_, '_, V> {
     /// The reported fields that a write changes, as the caller sees the record. A merge answers a whole report.
@@ -24,23 +25,35 @@ impl<V: View> Desk<'_, '_, V> {
     ) -> Step<V, Vec<PersonField>> {
         let before = self.files.person(filed.request.person_uid)?;
         let after = applied.effects.iter().find_map(|effect| match effect {
-            Effect::PutPerson { row, .. } if uid_of(row) == before.uid => row.person.clone(),
+            Effect::PutPerson { row, .. } if uid_of(row) == before.uid => Some(row),
             _ => None,
         });
-        let [after, before] = [after.unwrap_or_else(|| before.clone()), before].map(|it| self.seen(it).0);
+        let past = after.map(|row| self.past_changes(row, revision_of(row))).unwrap_or_default();
+        let after = after.and_then(|row| row.person.clone()).unwrap_or_else(|| before.clone());
+        let [after, before] = [after, before].map(|it| self.seen(it).0);
         let is_merge = matches!(write.write, Some(Op::Merge(_)));
-        corrected::<V>(filed, |field| is_merge || access::differs(field, &before, &after))
+        corrected::<V>(filed, |field| {
+            is_merge || past.contains(&field) || access::differs(field, &before, &after)
+        })
+    }
+
+    /// The fields whose past has changed from a revision on, unless a protection hides something from the caller.
+    fn past_changes(&self, row: &PersonRow, since: u64) -> Vec<PersonField> {
+        let is_veiled = self.seen(row.person.clone().unwrap_or_default()).1.is_veiled;
+        facts::fields_changed_since(&row.facts, since).filter(|_| !is_veiled).collect()
     }
 
     /// The reported fields that differ from what they were when the report was made, as far as the history shows.
     pub(super) fn changed_since_report(&self, filed: &Filed) -> Step<V, Vec<PersonField>> {
         let view = Veiled::new(self.at.view, self.at.origin.licence, self.at.counters);
         let differs = differences(&view, filed.request.person_uid, filed.row.submitted_at_revision)?;
-        corrected::<V>(filed, differs)
+        let row = self.at.view.person(filed.request.person_uid).map_err(Stop::View)?.unwrap_or_default();
+        let past = self.past_changes(&row, filed.row.submitted_at_revision + 1);
+        corrected::<V>(filed, |field| past.contains(&field) || differs(field))
     }
 
     /// Whether a write would now meet other records than those that its proposer saw. A move that the registry referred is outdated
-    /// only by a later residence of its kind.
+    /// only by a later residence of its kind, unless their dates order the two.
     pub(super) fn is_outdated(
         &self,
         filed: &Filed,
@@ -49,8 +62,12 @@ impl<V: View> Desk<'_, '_, V> {
     ) -> Step<V, bool> {
         let since = filed.row.proposed_at_revision;
         if matches!(filed.request.kind(), Kind::ProtectedMove | Kind::Stay) {
+            let dates = move_of(write)
+                .and_then(|(_, change)| change.since)
+                .zip(self.files.person(filed.request.person_uid)?.permanent_residence_since);
+            let is_ordered = dates.is_some_and(|(moved, held)| date::compare(&moved, &held).0.is_ne());
             let replaced = match move_of(write).map(|(_, change)| change.kind()) {
-                Some(ResidenceKind::Permanent) => PersonField::PermanentResidence,
+                Some(ResidenceKind::Permanent) if !is_ordered => PersonField::PermanentResidence,
                 Some(ResidenceKind::Current) => PersonField::CurrentResidence,
                 _ => return Ok(false),
             };

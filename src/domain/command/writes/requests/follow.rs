@@ -10,7 +10,8 @@ use dancu_proto::registry::{
 };
 
 use super::files::Files;
-use super::{Actor, people_of};
+use super::{Actor, OPEN_PER_PERSON, people_of};
+use crate::command::events::stay::{is_same_stay, stay_of};
 use crate::command::transaction::context::{Applied, WriteContext};
 use crate::command::view::{Effect, Step, View};
 use crate::date::day_in_viet_nam;
@@ -87,10 +88,16 @@ fn alone(stamp: &WriteContext<'_>, event: &Event, change: &Move, mover: &Mover, 
     let movers = vec![Mover { person: Some(Key::PersonUid(uid).into()), ..mover.clone() }];
     let today = (change.kind() == ResidenceKind::Permanent).then(|| day_in_viet_nam(stamp.counters.time_ms));
     let change = Move { movers, since: change.since.or(today), ..change.clone() };
-    Write { write: Some(Op::Event(Event { event: Some(Life::Move(change)), ..event.clone() }.into())) }
+    Write {
+        write: Some(Op::Event(
+            Event { event: Some(Life::Move(change)), source: event.source.clone(), ..Event::default() }
+                .into(),
+        )),
+    }
 }
 
-/// Opens a request for a move. It replaces the agency's earlier one for the same kind of residence, which bounds their number.
+/// Opens a request for a move. It replaces the agency's earlier one for the same kind of residence, which bounds their number. A few
+/// moves with separate dates can wait together.
 fn refer<V: View>(
     files: &mut Files<'_, V>,
     actor: &Actor<'_>,
@@ -98,14 +105,22 @@ fn refer<V: View>(
     uid: u64,
     write: Write,
 ) -> Step<V> {
-    let residence = |write: &Write| move_of(write).map(|(_, change)| change.kind);
-    for mut earlier in files.about(uid)? {
-        let request = &earlier.request;
+    let change =
+        |write: Option<&Write>| write.and_then(move_of).map(|(_, change)| change.clone()).unwrap_or_default();
+    let (new, mut waiting) = (change(Some(&write)), 1);
+    for mut earlier in files.about(uid)?.into_iter().rev() {
+        let (request, old) = (&earlier.request, change(earlier.request.write.as_ref()));
         let is_theirs = request.steps.first().is_some_and(|step| step.agency_id == actor.context.agency_id);
-        if request.kind() == kind
-            && is_theirs
-            && request.write.as_ref().and_then(residence) == residence(&write)
-        {
+        if request.kind() != kind || !is_theirs || old.kind != new.kind {
+            continue;
+        }
+        let is_separate = match new.kind() {
+            ResidenceKind::Temporary => !is_same_stay(&stay_of(&old), &stay_of(&new)),
+            _ => old.since != new.since && old.to != new.to,
+        };
+        if is_separate && waiting < OPEN_PER_PERSON {
+            waiting += 1;
+        } else {
             actor.step(&mut earlier, Action::Withdraw, "", State::Withdrawn);
             files.save(earlier)?;
         }

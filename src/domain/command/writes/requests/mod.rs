@@ -30,12 +30,13 @@ use self::files::{Filed, Files};
 pub(super) use self::follow::follow;
 use super::trail::Trail;
 use super::{set, write};
+use crate::command::rules::parties;
 use crate::command::transaction::context::{Applied, CommandContext, Origin, WriteContext};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::veiled::Veiled;
 use crate::command::view::{Counters, Decision, Step, Stop, View, decision};
 use crate::date::{day_in_viet_nam, end_in_viet_nam};
-use crate::policy::refusal::{moves_in, named};
+use crate::policy::refusal::named;
 use crate::protection::Veil;
 use crate::requests::{Reach, Role, is_open, submitter};
 use crate::{requests, validate};
@@ -246,7 +247,7 @@ impl<V: View> Desk<'_, '_, V> {
     fn check_proposal(&self, write: &Write) -> Taken<V, ()> {
         self.at.origin.licence.may_do(write, "")?;
         self.check_officer()?;
-        self.evaluate(write, self.actor.context)?.map(drop).map_err(Refused::Write)
+        self.evaluate(write, self.actor.context, Kind::Proposal)?.map(drop).map_err(Refused::Write)
     }
 
     fn check_officer(&self) -> Result<(), Rejection> {
@@ -260,9 +261,18 @@ impl<V: View> Desk<'_, '_, V> {
         if self.actor.context.officer_proven { Ok(()) } else { Err(denied()) }
     }
 
-    fn evaluate(&self, write: &Write, context: &RequestContext) -> Step<V, Result<Applied, Rejection>> {
+    fn evaluate(
+        &self,
+        write: &Write,
+        context: &RequestContext,
+        kind: Kind,
+    ) -> Step<V, Result<Applied, Rejection>> {
         let at = CommandContext { origin: Origin { context, ..self.at.origin }, ..*self.at };
-        match write::decide(at.view, &at.write_context(0), write) {
+        match write::decide(
+            at.view,
+            &WriteContext { confirms_stay: kind == Kind::Stay, ..at.write_context(0) },
+            write,
+        ) {
             Err(Stop::Rejected(why)) => Ok(Err(why)),
             decided => decided.map(Ok),
         }
@@ -346,7 +356,7 @@ impl<V: View> Desk<'_, '_, V> {
             [uid].into_iter().chain(people.into_iter().filter(|other| *other != uid)).collect();
         let proposal = Proposal { change_request_id: filed.request.id.clone(), ..Proposal::default() };
         let context = RequestContext { proposal: Some(proposal.into()), ..self.actor.context.clone() };
-        let applied = self.evaluate(write, &context)?.map_err(Refused::Write)?;
+        let applied = self.evaluate(write, &context, Kind::Report)?.map_err(Refused::Write)?;
         let corrected = self.changed_by(&filed, write, &applied)?;
         if licence.needs_approval(write) {
             self.check_officer()?;
@@ -396,7 +406,7 @@ impl<V: View> Desk<'_, '_, V> {
         context
             .confirmed
             .extend(filed.request.confirmed.iter().filter(|it| !approver.confirmed.contains(it)));
-        let evaluated = self.evaluate(&write, &context)?;
+        let evaluated = self.evaluate(&write, &context, filed.request.kind())?;
         if self.is_outdated(&filed, &write, evaluated.as_ref().ok())? {
             return Err(reject(ErrorReason::ChangeRequestState, "id", api::CHANGE_REQUEST_OUTDATED).into());
         }
@@ -444,9 +454,11 @@ impl<V: View> Desk<'_, '_, V> {
 /// The uids of the registered people whom a write names, in its order.
 fn people_of<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Vec<u64>> {
     let (view, mut uids) = (Veiled::new(view, stamp.origin.licence, stamp.counters), Vec::new());
+    let mut people = Drafts::new(&view, stamp);
+    if let Err(Stop::View(error)) = parties::admit(&mut people, write) {
+        return Err(Stop::View(error));
+    }
     for (field, key) in named(write) {
-        let mut people = Drafts::new(&view, stamp);
-        people.from_anywhere = moves_in(write, stamp.origin.licence);
         match people.find(Some(&key), &field, &field) {
             Ok(uid) if !uids.contains(&uid) => uids.push(uid),
             Ok(_) | Err(Stop::Rejected(_)) => {}

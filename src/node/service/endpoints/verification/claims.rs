@@ -4,8 +4,8 @@
 use dancu_domain::policy::Licence;
 use dancu_domain::{date, matching, validate};
 use dancu_proto::registry::{
-    AttributeVerdict, BatchVerifyRequest, BatchVerifyResponse, Claim, GuessBudget, Operation, Person,
-    Rejection, Subject, SubjectResult, Verdict, VerifyRequest, VerifyResponse,
+    Attribute, AttributeVerdict, BatchVerifyRequest, BatchVerifyResponse, Claim, GuessBudget, Operation,
+    Person, Rejection, Subject, SubjectResult, Verdict, VerifyRequest, VerifyResponse,
 };
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
@@ -218,18 +218,23 @@ fn compare(view: &LicensedView, person: &Person, claims: &[Claim]) -> Result<Vec
     let (licence, level) = (view.licence(), view.level());
     let weakest = |attribute| licence.weakest(attribute).unwrap_or_default();
     let today = date::day_in_viet_nam(now_ms());
-    let is_plain = |claim: &Claim| claim.on.is_none() && licence.permits(claim);
+    // Only the facts tell whether a person has no permanent residence, or it is unknown.
+    let is_of_facts = |claim: &Claim| {
+        claim.on.is_some()
+            || (person.permanent_residence.is_none() && claim.attribute() == Attribute::PermanentResidence)
+    };
+    let is_plain = |claim: &Claim| !is_of_facts(claim) && licence.permits(claim);
     if claims.iter().all(is_plain) {
         return Ok(matching::verify_on(person, claims, &weakest, level, Some(today)));
     }
     let plain: Vec<Claim> = claims.iter().filter(|claim| is_plain(claim)).cloned().collect();
     let mut judged = matching::verify_on(person, &plain, &weakest, level, Some(today)).into_iter();
-    let needs_facts = claims.iter().any(|claim| claim.on.is_some() && licence.permits(claim));
-    let (facts, born) = if needs_facts { view.facts(person.uid)? } else { Default::default() };
+    let needs_facts = claims.iter().any(|claim| is_of_facts(claim) && licence.permits(claim));
+    let (facts, born) = if needs_facts { view.facts(person.uid, &today)? } else { Default::default() };
     let verdict = |claim: &Claim| match claim.on {
         _ if !licence.permits(claim) => not_permitted(licence, claim),
-        Some(_) => matching::verify_past((&facts, born), claim, &weakest, level, &today),
-        None => judged.next().unwrap_or_default(),
+        _ if is_of_facts(claim) => matching::verify_past((&facts, born), claim, &weakest, level, &today),
+        _ => judged.next().unwrap_or_default(),
     };
     Ok(claims.iter().map(verdict).collect())
 }

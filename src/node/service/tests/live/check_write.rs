@@ -10,7 +10,10 @@ use super::*;
 /// A death on 1 June of a year.
 pub(super) fn death(person: Key, year: u32) -> Event {
     let on = Some(PartialDate { year, month: 6, day: 1 });
-    Event { event: Some(Life::Death(Death { person: Some(key(person)), on, missing: false })), source: None }
+    Event {
+        event: Some(Life::Death(Death { person: Some(key(person)), on, missing: false })),
+        ..Event::default()
+    }
 }
 
 pub(super) fn checking(request_id: &str, write: write::Write) -> CheckWriteRequest {

@@ -133,7 +133,7 @@ async fn refused_write_counts_as_a_guess_and_is_recorded() {
     let marry = |year| {
         let on = Some(PartialDate { year, ..TODAY });
         let marriage = Marriage { one: by_uid(girl), other: by_uid(man), unregistered: None, on };
-        let event = Some(Event { event: Some(Life::Marriage(marriage)), source: None });
+        let event = Some(Event { event: Some(Life::Marriage(marriage)), ..Event::default() });
         CommitEventRequest { context: fresh(), event }
     };
     server.license(&[Operation::Marriage], &[]).await;
@@ -161,7 +161,7 @@ async fn refused_write_counts_as_a_guess_and_is_recorded() {
     assert!(reasons[2..].iter().all(|reason| reason == "GUESS_BUDGET"), "{reasons:?}");
     // A write that would succeed is rejected too, because its success would reveal information.
     let possible = Marriage { one: by_uid(woman), other: by_uid(man), unregistered: None, on: Some(TODAY) };
-    let event = Some(Event { event: Some(Life::Marriage(possible)), source: None });
+    let event = Some(Event { event: Some(Life::Marriage(possible)), ..Event::default() });
     let refused = registry.commit_event(CommitEventRequest { context: fresh(), event }).await.unwrap_err();
     assert_eq!(
         reported_as(&refused),
@@ -240,7 +240,7 @@ async fn writes_reveal_no_fields_outside_the_permissions() {
     let mut registry = PopulationRegistryClient::new(agency.channel.clone());
     let on = Some(PartialDate { year: 2018, month: 6, day: 1 });
     let death = Life::Death(Death { person: by_uid(uid), on, missing: false });
-    let event = Some(Event { event: Some(death), source: None });
+    let event = Some(Event { event: Some(death), ..Event::default() });
     let context = Some(context("w-2"));
     let refused = registry.commit_event(CommitEventRequest { context, event }).await.unwrap_err();
     assert!(refused.message().contains("counts as a failed verification attempt"), "{refused:?}");
@@ -271,7 +271,7 @@ async fn rejected_marriage_that_reveals_a_name_counts_as_a_guess() {
     let marry = || {
         let on = Some(PartialDate { year: 2020, ..TODAY });
         let marriage = Marriage { one: by_uid(man), other: by_uid(woman), unregistered: None, on };
-        let event = Some(Event { event: Some(Life::Marriage(marriage)), source: None });
+        let event = Some(Event { event: Some(Life::Marriage(marriage)), ..Event::default() });
         CommitEventRequest { context: fresh(), event }
     };
     use PersonField::{BirthDate, BirthName, Gender as Sex, PhysicalStatus as Status, Relations};

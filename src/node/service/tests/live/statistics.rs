@@ -69,7 +69,7 @@ impl Server {
     }
 
     async fn happens(&self, request_id: &str, event: Life) -> u64 {
-        let event = Some(Event { event: Some(event), source: None });
+        let event = Some(Event { event: Some(event), ..Event::default() });
         // Confirm plausibility warnings, because a person who moves may leave a household behind.
         let context = RequestContext { confirmed: Events::confirmed(), ..context(request_id) };
         let request = CommitEventRequest { context: Some(context), event };

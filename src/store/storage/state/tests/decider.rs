@@ -249,7 +249,7 @@ fn marries(uid: u64) -> Op {
     let wife = RelatedPerson { name: "Lê Thị Lan".to_owned(), ..RelatedPerson::default() };
     let on = Some(PartialDate { year: 2010, month: 6, day: 1 });
     let marriage = Marriage { one: Some(by_uid(uid)), unregistered: Some(wife), on, ..Marriage::default() };
-    let event = Event { event: Some(Life::Marriage(marriage)), source: None };
+    let event = Event { event: Some(Life::Marriage(marriage)), ..Event::default() };
     Op::Write(Write { write: Some(write::Write::Event(event.into())) })
 }
 

@@ -147,7 +147,7 @@ fn annulled_merge_restores_keys_and_keeps_earlier_reads() {
     let grounds = Grounds { reason: "two people".to_owned(), legal_basis: "12/2026".to_owned() };
     let duplicate = Some(by_personal_id(&personal_id(2)));
     let annul = AnnulMerge { duplicate, grounds: Some(grounds.clone()), household: None };
-    let event = Event { event: Some(Life::AnnulMerge(annul)), source: None };
+    let event = Event { event: Some(Life::AnnulMerge(annul)), ..Event::default() };
     let op = Op::Write(Write { write: Some(write::Write::Event(event.into())) });
     written(&apply_one(&disk.store, log.one(op)));
     assert_eq!(at(4), [1, 2].map(|uid| [Some((uid, 0)); 4]));

@@ -54,7 +54,7 @@ fn with_memory(Disk { folder, store }: Disk, projection_bytes: usize) -> Disk {
 fn random_write(kind: usize, rng: &mut ChaCha8Rng, population: &Population) -> Op {
     let (uid, other) = (rng.random_range(1..=PEOPLE), population.person(rng.random_range(0..10_000)));
     let key = Some(by_uid(uid));
-    let event = |life| write::Write::Event(Event { event: Some(life), source: None }.into());
+    let event = |life| write::Write::Event(Event { event: Some(life), ..Event::default() }.into());
     let write = match kind {
         0 => {
             let paths = [

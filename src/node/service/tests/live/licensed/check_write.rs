@@ -94,13 +94,23 @@ fn moves_in(uid: u64, year: u32) -> write::Write {
         since: Some(PartialDate { year, month: 6, day: 1 }),
         ..Move::default()
     };
-    write::Write::Event(Event { event: Some(Life::Move(change)), source: None }.into())
+    write::Write::Event(Event { event: Some(Life::Move(change)), ..Event::default() }.into())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn moves_cannot_search_for_the_birth_date_of_a_person_in_another_province() {
     let server = Server::ready(LimitsConfig::default()).await;
-    server.create("w-1", Person { permanent_residence: address("01"), ..person(1) }).await.unwrap();
+    server
+        .create(
+            "w-1",
+            Person {
+                permanent_residence: address("01"),
+                permanent_residence_since: person(1).birth_date,
+                ..person(1)
+            },
+        )
+        .await
+        .unwrap();
     server.create("w-2", Person { permanent_residence: address("24"), ..person(2) }).await.unwrap();
     let read = (1..64).filter(|number| PersonField::try_from(*number).is_ok()).collect();
     let policy = AccessPolicy { read, operations: vec![Operation::Move.into()], sensitive: true, ..narrow() };

@@ -93,7 +93,7 @@ async fn message_id_does_not_reveal_a_hidden_reason() {
     let (man, _) = server.create("w-2", Person { gender: Gender::Male.into(), ..named() }).await.unwrap();
     let on = Some(PartialDate { year: 2025, ..TODAY });
     let marriage = Marriage { one: by_uid(girl), other: by_uid(man), unregistered: None, on };
-    let event = Event { event: Some(Life::Marriage(marriage)), source: None };
+    let event = Event { event: Some(Life::Marriage(marriage)), ..Event::default() };
     server.license(&[Operation::Marriage], &[]).await;
     let agency = server.licensed().await;
 

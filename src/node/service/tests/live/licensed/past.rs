@@ -133,7 +133,7 @@ async fn search_finds_nobody_by_a_former_name_but_can_be_paged() {
 async fn whole_records_come_with_the_current_standing() {
     let (server, _, before) = renamed().await;
     let death = Life::Death(Death { person: Some(key(id(2))), on: Some(TODAY), missing: false });
-    let event = Some(Event { event: Some(death), source: None });
+    let event = Some(Event { event: Some(death), ..Event::default() });
     let mut registry = server.registry();
     registry.commit_event(CommitEventRequest { context: fresh(), event }).await.unwrap();
     for options in [Some(ReadOptions::default()), as_of(before)] {
@@ -233,7 +233,7 @@ async fn consent_check_agrees_with_the_call_after_a_death_or_a_merge() {
         assert_eq!(holds().await, (true, true));
         if dies {
             let death = Life::Death(Death { person: Some(key(id(1))), on: Some(TODAY), missing: false });
-            let event = Some(Event { event: Some(death), source: None });
+            let event = Some(Event { event: Some(death), ..Event::default() });
             server.registry().commit_event(CommitEventRequest { context: fresh(), event }).await.unwrap();
             let late = ConsentClient::new(server.channel.clone()).grant(grant_request("c-2")).await;
             assert!(late.is_err_and(|why| why.message().contains("DECEASED")));

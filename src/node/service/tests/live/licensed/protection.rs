@@ -154,7 +154,7 @@ async fn accesses_to_duplicates_without_numbers_follow_merges_and_annulments() {
     }
     let grounds = Some(Grounds { reason: "two people".into(), legal_basis: "a decision".into() });
     let annul = Life::AnnulMerge(AnnulMerge { duplicate: by_uid(2), grounds, ..AnnulMerge::default() });
-    let event = Some(Event { event: Some(annul), source: None });
+    let event = Some(Event { event: Some(annul), ..Event::default() });
     server.registry().commit_event(CommitEventRequest { context: fresh(), event }).await.unwrap();
     assert_eq!(created_records(&server).await, [1]);
     server.shutdown().await;
@@ -164,7 +164,7 @@ async fn accesses_to_duplicates_without_numbers_follow_merges_and_annulments() {
 async fn seal_hides_the_childs_past_and_the_birth_mothers_link() {
     let (server, agency) = registry().await;
     server.create("w-2", person(2)).await.unwrap();
-    let life = |event| vec![Kind::Event(Event { event: Some(event), source: None }.into())];
+    let life = |event| vec![Kind::Event(Event { event: Some(event), ..Event::default() }.into())];
     let child = Some(Person { birth_date: Some(TODAY), ..named() });
     let (_, born) =
         commit(&server, "G01", life(Life::Birth(Birth { child, mother: by_uid(1), ..Birth::default() })))
@@ -209,7 +209,8 @@ async fn seal_hides_a_child_whom_the_birth_mother_states_by_personal_id() {
     let family = [Person { relations: children.clone(), ..person(2) }, child];
     let (_, imported) = commit(&server, "G01", family.map(|it| Kind::Create(create(it).into())).into()).await;
     let adoption = Life::Adoption(Adoption { child: by_uid(3), mother: by_uid(1), ..Adoption::default() });
-    commit(&server, "G01", vec![Kind::Event(Event { event: Some(adoption), source: None }.into())]).await;
+    commit(&server, "G01", vec![Kind::Event(Event { event: Some(adoption), ..Event::default() }.into())])
+        .await;
     assert_eq!(read(&agency, 2, imported).await.unwrap().relations, children);
 
     commit(&server, "COURT", vec![order(3, ProtectionKind::Past)]).await;
@@ -305,7 +306,7 @@ async fn province_cannot_read_or_verify_a_person_by_recording_a_temporary_move()
         (vec![Mover { person: by_uid(1), household_role: 0 }], Some(PartialDate { year: 2399, ..TODAY }));
     let stay =
         Move { movers, to: address("24"), kind: ResidenceKind::Temporary.into(), until, ..Move::default() };
-    let event = Event { event: Some(Life::Move(stay)), source: None };
+    let event = Event { event: Some(Life::Move(stay)), ..Event::default() };
     let request = CommitEventRequest { context: fresh(), event: Some(event.clone()) };
     PopulationRegistryClient::new(police.channel.clone()).commit_event(request).await.unwrap();
     refused(read(&police, 1, 0).await, "PERSON_NOT_FOUND", "key", Code::NotFound);

@@ -228,7 +228,7 @@ fn events(of: &About) -> Vec<Question> {
         Life::RevivePersonalId(RevivePersonalId { personal_id: "001190999999".into(), grounds: grounds(), replace: false }),
         Life::Death(Death { person: key(), on: day(1850), missing: false }),
     ];
-    let event = |life: &Life| Event { event: Some(life.clone()), source: None };
+    let event = |life: &Life| Event { event: Some(life.clone()), ..Event::default() };
     let write = |life: &Life| Write { write: Some(Kind::Event(event(life).into())) };
     let batch = |writes, atomicity: Atomicity| CommitBatchRequest { context: fresh(), writes, atomicity: atomicity.into() };
     let each = |life: &Life| [
@@ -291,7 +291,7 @@ fn of_communes(of: &About) -> Vec<Question> {
     let events =
         [Life::Marriage(marriage), Life::Death(Death { person: by_uid(of.uid), on, missing: false })];
     let proposals =
-        events.map(|life| proposal(Kind::Event(Event { event: Some(life), source: None }.into())));
+        events.map(|life| proposal(Kind::Event(Event { event: Some(life), ..Event::default() }.into())));
     [reports(of), proposals.into(), vec![step(ChangeRequestAction::Approve, None)]].concat()
 }
 

@@ -16,8 +16,9 @@
 //!
 //! After such a difference the registries have diverged, so the run for that seed ends. If the field is the physical status, the
 //! responses may also differ in the standing. `secrets` tests who gets the standing, and also covers former values and tokens.
-//! `protected` covers the data of protected people.
+//! `protected` covers the data of protected people, and `outsiders` that of people from another commune.
 
+mod outsiders;
 mod protected;
 mod requests;
 mod secrets;

@@ -221,7 +221,7 @@ async fn each_customer_keeps_their_token_through_a_wrong_merge() {
     let grounds = Some(Grounds { reason: "two people".into(), legal_basis: "a decision".into() });
     let annul =
         Life::AnnulMerge(AnnulMerge { duplicate: by_uid(duplicate), grounds, ..AnnulMerge::default() });
-    let event = Some(Event { event: Some(annul), source: None });
+    let event = Some(Event { event: Some(annul), ..Event::default() });
     server.registry().commit_event(CommitEventRequest { context: fresh(), event }).await.unwrap();
     assert_unchanged("after the annulment").await;
     server.shutdown().await;

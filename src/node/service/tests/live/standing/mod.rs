@@ -59,7 +59,7 @@ impl Registry {
         for (serial, missing) in [(2, false), (3, true)] {
             let death =
                 Death { person: by_id(serial), on: Some(PartialDate { month: 1, ..CHECKED_ON }), missing };
-            let event = Some(Event { event: Some(Life::Death(death)), source: None });
+            let event = Some(Event { event: Some(Life::Death(death)), ..Event::default() });
             let context = Some(context(&format!("death-{serial}")));
             server.registry().commit_event(CommitEventRequest { context, event }).await.unwrap();
         }

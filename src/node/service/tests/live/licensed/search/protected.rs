@@ -84,7 +84,7 @@ fn living_somewhere(person: Person, file: &str, random: &mut ChaCha8Rng) -> Pers
 }
 
 fn life(event: Life) -> Kind {
-    Kind::Event(Event { event: Some(event), source: None }.into())
+    Kind::Event(Event { event: Some(event), ..Event::default() }.into())
 }
 
 fn added(person: Person) -> Kind {
@@ -165,7 +165,13 @@ impl Registers {
         let (children, _) = self.apply(["G01"; 2], births).await;
         let adopted = |i: usize| {
             let (child, mother) = (by_uid(children[i]), by_uid(women[2 + i]));
-            life(Life::Adoption(Adoption { child, mother, father: None, birth_name: called("Thúy") }))
+            life(Life::Adoption(Adoption {
+                child,
+                mother,
+                father: None,
+                birth_name: called("Thúy"),
+                ..Adoption::default()
+            }))
         };
         self.apply(["G01"; 2], |_| vec![adopted(0), adopted(1)]).await;
         let moves =

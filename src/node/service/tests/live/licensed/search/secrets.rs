@@ -94,7 +94,7 @@ async fn end_standing(server: &Server, uid: u64, random: &mut ChaCha8Rng) {
         return;
     }
     let death = Life::Death(Death { person: by_uid(uid), on: Some(TODAY), missing: random.random() });
-    let event = Some(Event { event: Some(death), source: None });
+    let event = Some(Event { event: Some(death), ..Event::default() });
     server.registry().commit_event(CommitEventRequest { context: by_another(), event }).await.unwrap();
 }
 

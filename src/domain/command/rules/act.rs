@@ -1,0 +1,166 @@
+//! Decides whether an event is a new act, repeats a recorded one, or corrects it. The first row that applies wins.
+//!
+//! | the event | is |
+//! |---|---|
+//! | names a fact in `Event.corrects` | a correction |
+//! | has the content of a fact | a repeat |
+//! | has the document of exactly one fact, and its date or its value | a correction |
+//! | has no document, and differs from an adjoining fact only in its date | a correction |
+//! | anything else | new |
+//!
+//! A document alone proves nothing, because each office numbers its own, and some clients send the name of a form. The facts of all
+//! parties to an act have the revision that recorded it, also after a merge.
+
+use dancu_messages::api;
+use dancu_proto::registry::{Doubt, ErrorReason, Fact, FactKind, FactSource};
+
+use crate::command::transaction::drafts::Drafts;
+use crate::command::view::{Step, Stop, View};
+use crate::{facts, text};
+
+/// How an event compares with a fact that it could be about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Likeness {
+    Equal,
+    /// Only the dates differ, and no other fact lies between them.
+    Adjoining,
+    /// They share the date or the value.
+    Related,
+    Other,
+}
+
+/// What an event is, with the position of its fact.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Act {
+    /// `similar` is the position of a fact that the sender may have meant to correct.
+    New {
+        similar: Option<usize>,
+    },
+    Repeat(usize),
+    Correction(usize),
+}
+
+impl Act {
+    pub(crate) fn held(self) -> Option<usize> {
+        match self {
+            Self::New { .. } => None,
+            Self::Repeat(position) | Self::Correction(position) => Some(position),
+        }
+    }
+
+    /// Tells the sender how the event was understood, if they may have meant it otherwise and may know the past.
+    pub(crate) fn notice<V: View>(self, people: &mut Drafts<'_, V>, field: &'static str) {
+        let doubt = match self {
+            Self::New { similar: Some(_) } => Doubt::SimilarAct,
+            Self::Correction(_) if people.corrects == 0 => Doubt::ActCorrected,
+            _ => return,
+        };
+        if people.may_warn(&[]) && people.stamp.origin.licence.reads_history() {
+            people.doubts.push((doubt, field));
+        }
+    }
+}
+
+/// Identifies the act of an event among the facts of one party. `compare` returns `None` for a fact that the event cannot be about.
+pub(crate) fn identify<V: View>(
+    people: &mut Drafts<'_, V>,
+    (all, kind): (&[Fact], FactKind),
+    compare: impl Fn(usize, &Fact) -> Option<Likeness>,
+) -> Step<V, Act> {
+    let candidates: Vec<_> =
+        facts::valid(all, kind).filter_map(|(at, fact)| Some((at, compare(at, fact)?))).collect();
+    if people.corrects != 0 {
+        let is_named = |it: &Fact| {
+            people.corrected_act.map_or(it.number == people.corrects, |act| facts::revision(it) == act)
+        };
+        let Some(&(position, _)) = candidates.iter().find(|(at, _)| is_named(&all[*at])) else {
+            return Stop::rejected(ErrorReason::EventConflict, "corrects", api::CORRECTS_NO_SUCH_FACT);
+        };
+        people.corrected_act = Some(facts::revision(&all[position]));
+        return Ok(Act::Correction(position));
+    }
+    let with = |likeness| candidates.iter().filter(move |(_, it)| *it == likeness).map(|(at, _)| *at);
+    let documented: Vec<_> =
+        candidates.iter().copied().filter(|(at, _)| is_documented_in(people, &all[*at])).collect();
+    let act = match (with(Likeness::Equal).next_back(), &documented[..], with(Likeness::Adjoining).next()) {
+        (Some(position), ..) => Act::Repeat(position),
+        (_, &[(position, likeness)], _) if likeness != Likeness::Other => Act::Correction(position),
+        (_, _, Some(position)) if !has_document(people) => Act::Correction(position),
+        (_, &[(position, _)], None) => Act::New { similar: Some(position) },
+        (.., similar) => Act::New { similar },
+    };
+    // Shortening or renewing a stay is routine.
+    if let Act::Correction(position) = act
+        && kind != FactKind::TemporaryResidence
+    {
+        may_correct(people, all[position].recorded.as_ref())?;
+    }
+    Ok(act)
+}
+
+/// Checks that a correction does not evade the approval of annulments. It can undo an act as they do.
+pub(crate) fn may_correct<V: View>(people: &Drafts<'_, V>, recorded: Option<&FactSource>) -> Step<V> {
+    if people.may_undo
+        || recorded.is_none_or(|it| it.revision == 0 || it.agency_id == people.stamp.origin.context.agency_id)
+    {
+        return Ok(());
+    }
+    Stop::rejected(ErrorReason::EventConflict, "corrects", api::CORRECTS_OTHER_AGENCY)
+}
+
+pub(crate) fn has_document<V: View>(people: &Drafts<'_, V>) -> bool {
+    people.source.is_some_and(|source| !source.document.trim().is_empty())
+}
+
+/// Whether a source has the event's document, ignoring case, diacritics and spaces.
+pub(crate) fn is_same_document<V: View>(people: &Drafts<'_, V>, held: Option<&FactSource>) -> bool {
+    let letters = |document| text::plain(document).filter(|it| !it.is_whitespace());
+    has_document(people)
+        && people
+            .source
+            .zip(held)
+            .is_some_and(|(new, held)| letters(&new.document).eq(letters(&held.document)))
+}
+
+/// Whether an event of this kind with the same document has recorded or corrected a fact.
+pub(crate) fn is_documented_in<V: View>(people: &Drafts<'_, V>, fact: &Fact) -> bool {
+    // Another member's move corrects the household role in a residence.
+    let is_own = fact.kind() != FactKind::PermanentResidence
+        || fact.undo.as_ref().is_some_and(|it| it.former_role == fact.household_role);
+    let corrected = fact.corrected.as_ref().filter(|it| is_own && it.write() == people.kind);
+    is_same_document(people, fact.recorded.as_ref()) || is_same_document(people, corrected)
+}
+
+/// Whether the event has a document, and it is not that of a fact.
+pub(crate) fn has_other_document<V: View>(people: &Drafts<'_, V>, fact: &Fact) -> bool {
+    has_document(people) && !is_documented_in(people, fact)
+}
+
+/// Whether the writer recorded a fact.
+pub(crate) fn is_own<V: View>(people: &Drafts<'_, V>, fact: &Fact) -> bool {
+    fact.recorded.as_ref().is_some_and(|it| it.agency_id == people.stamp.origin.context.agency_id)
+}
+
+/// Stores the fact of an act among those of a drafted person, and returns its position. A fact that is there already gets the
+/// date, address, household and nationalities of `new`.
+pub(crate) fn store<V: View>(
+    people: &mut Drafts<'_, V>,
+    uid: u64,
+    act: Act,
+    new: Fact,
+    field: &'static str,
+) -> usize {
+    let position = people.change_facts(uid, |all, source| {
+        let Some(position) = act.held() else { return facts::record(all, new, source) };
+        let is_redated = all[position].since != new.since;
+        facts::correct(&mut all[position], source, |it| {
+            (it.since, it.address, it.nationalities) = (new.since, new.address, new.nationalities);
+            (it.residence_file_no, it.household_role) = (new.residence_file_no, new.household_role);
+        });
+        if is_redated { facts::reorder(all, position) } else { position }
+    });
+    if act.held().is_some_and(|held| held != position) && people.may_warn(&[]) {
+        people.doubts.push((Doubt::EventDate, field));
+    }
+    position
+}

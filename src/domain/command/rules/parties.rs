@@ -1,0 +1,125 @@
+//! Checks who takes part in an event: that each name agrees with its number, and which [outsiders] the writer may name.
+
+use std::cmp::Ordering;
+
+use dancu_messages::api;
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::{
+    Doubt, ErrorReason, Fact, FactSource, MatchStrength, Party, Person, PersonKey, RelatedPerson, Write,
+};
+
+use crate::command::transaction::drafts::Drafts;
+use crate::command::view::{Alias, Step, Stop, View, uid_of};
+use crate::policy::outsiders;
+use crate::policy::refusal::named;
+use crate::{date, matching, text};
+
+/// An outsider whom the writer may name only to annul its own act: the request field, and the uid.
+type Stranger = (String, u64);
+
+/// Compares the parties of a write with their records, and lets the write find the outsiders that it may name. This precedes all
+/// other rules, so that a wrong name reveals nothing else. The result is for [`check_own_act`].
+pub(crate) fn admit<V: View>(people: &mut Drafts<'_, V>, write: &Write) -> Step<V, Vec<Stranger>> {
+    let (licence, parties) = (people.stamp.origin.licence, outsiders::parties(write));
+    people.from_anywhere = outsiders::moves_in(write, licence);
+    let may_be_own = outsiders::annuls_act(write) && licence.is_of_provinces();
+    if !people.has_current_rules() || (parties.is_empty() && !may_be_own) {
+        return Ok(Vec::new());
+    }
+    let mut found = Vec::new();
+    for (field, key) in named(write) {
+        found.push((lookup(people, &key, &field)?, field, key));
+    }
+    let home = match outsiders::event_of(write) {
+        Some(Life::Birth(birth)) => birth.child.as_ref().and_then(|child| child.permanent_residence.as_ref()),
+        _ => None,
+    };
+    let has_resident = home.is_some_and(|home| licence.covers_address(home))
+        || found.iter().filter_map(|(person, ..)| person.as_ref()).any(|it| licence.covers(it));
+    let mut strangers = Vec::new();
+    for (person, field, key) in found {
+        let mut given = parties.iter().filter(|party| outsiders::is_key_of(&key, party)).peekable();
+        let is_welcome = people.from_anywhere || (has_resident && outsiders::identifies(write, &key));
+        let unknown = match given.peek() {
+            None => api::PERSON_NOT_FOUND,
+            Some(_) if is_welcome || !licence.is_of_provinces() => api::PARTY_NOT_FOUND,
+            Some(_) => api::PARTY_NEEDS_RESIDENT,
+        };
+        let Some(person) = person else {
+            return Stop::rejected(ErrorReason::PersonNotFound, &field, unknown);
+        };
+        licence.of_person(person.uid, &field)?;
+        match (licence.covers(&person), given.all(|party| describes(party, &person))) {
+            (true, true) => continue,
+            (true, false) => return Stop::rejected(ErrorReason::EventConflict, &field, api::PARTY_DIFFERS),
+            (false, true) if is_welcome => {}
+            (false, true)
+                if may_be_own && own_acts(people, &people.facts_of(person.uid)?).next().is_some() =>
+            {
+                strangers.push((field, person.uid));
+            }
+            (false, _) => return Stop::rejected(ErrorReason::PersonNotFound, &field, unknown),
+        }
+        people.outsiders.push(person.uid);
+    }
+    Ok(strangers)
+}
+
+/// The record that a key leads to, wherever the person lives. A CMND number leads only to people whom the write may find anyway.
+fn lookup<V: View>(people: &Drafts<'_, V>, key: &PersonKey, field: &str) -> Step<V, Option<Person>> {
+    match people.find_row(Some(key), field) {
+        Err(Stop::Rejected(why)) if why.reason() == ErrorReason::PersonNotFound => Ok(None),
+        row => people.record(people.survivor(uid_of(&*row?))?),
+    }
+}
+
+/// Whether a name and a birth date are a person's. Some scanners drop diacritics.
+fn describes(party: &Party, person: &Person) -> bool {
+    let dates = party.birth_date.zip(person.birth_date);
+    dates.is_some_and(|(given, held)| {
+        date::compare(&given, &held) == (Ordering::Equal, date::precision(&held))
+    }) && matching::strength(&text::nfc_trimmed(&party.name), &person.full_name())
+        != MatchStrength::Unspecified
+}
+
+/// The sources of the facts and ends that the writer has recorded, each with whether it is annulled.
+fn own_acts<'f, V: View>(
+    people: &Drafts<'_, V>,
+    all: &'f [Fact],
+) -> impl Iterator<Item = (&'f FactSource, bool)> {
+    let ends = all.iter().flat_map(|fact| &fact.ends).map(|end| (&end.recorded, &end.annulled));
+    let acts = all.iter().map(|fact| (&fact.recorded, &fact.annulled)).chain(ends);
+    acts.filter_map(|(recorded, annulled)| Some((recorded.as_ref()?, annulled.is_some())))
+        .filter(|(source, _)| source.agency_id == people.stamp.origin.context.agency_id)
+}
+
+/// Checks that an annulment about strangers has annulled an act of the writer, or repeats such an annulment.
+pub(crate) fn check_own_act<V: View>(people: &Drafts<'_, V>, strangers: &[Stranger]) -> Step<V> {
+    for (field, uid) in strangers {
+        let is_meant =
+            |source: &FactSource| people.annuls.as_ref().is_none_or(|it| it.revision == source.revision);
+        if !own_acts(people, &people.facts_of(*uid)?)
+            .any(|(source, is_annulled)| is_annulled && is_meant(source))
+        {
+            return Stop::rejected(ErrorReason::EventConflict, field, api::ANNUL_FACT_NOT_RECORDED);
+        }
+    }
+    Ok(())
+}
+
+/// Warns if a record has the number of a relative whom an event gives as unregistered. Anybody who writes may learn that a number
+/// is taken.
+pub(crate) fn warn_if_registered<V: View>(
+    people: &mut Drafts<'_, V>,
+    stated: &RelatedPerson,
+    field: &'static str,
+) -> Step<V> {
+    let (view, old) = (people.view, Alias::OldId(stated.old_id_number.clone()));
+    if (!stated.personal_id.is_empty()
+        && view.personal_id(&stated.personal_id).map_err(Stop::View)?.is_some())
+        || (!stated.old_id_number.is_empty() && !view.holders(&old, 1).map_err(Stop::View)?.is_empty())
+    {
+        people.doubts.push((Doubt::PartyRegistered, field));
+    }
+    Ok(())
+}

@@ -1,0 +1,61 @@
+//! Which writes may name an *outsider*: a person who lives outside the provinces or communes of the writer. None of them gives the
+//! writer access, except by making the person its resident.
+//!
+//! | write | the outsider is identified by | the reason for a rejection is |
+//! |---|---|---|
+//! | a move into the writer's area | a number | hidden |
+//! | an act that a resident takes part in | a personal id, name and birth date | given, because the registrar must act on it |
+//! | an annulment of the writer's own act | a number | hidden |
+//!
+//! Each such rejection counts toward the guess budget; see [`super::refusal`].
+
+use dancu_proto::registry::event::Event as Life;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::{Party, PersonKey, Write};
+
+use super::Licence;
+
+pub(crate) fn event_of(write: &Write) -> Option<&Life> {
+    if let Some(Kind::Event(event)) = &write.write { event.event.as_ref() } else { None }
+}
+
+/// Whether a write moves people into the writer's area.
+pub(crate) fn moves_in(write: &Write, licence: &Licence) -> bool {
+    matches!(event_of(write), Some(Life::Move(change)) if change.to.as_ref().is_some_and(|to| licence.covers_address(to)))
+}
+
+pub(crate) fn annuls_act(write: &Write) -> bool {
+    matches!(event_of(write), Some(Life::AnnulDeath(_) | Life::AnnulMarriage(_) | Life::AnnulFact(_)))
+}
+
+/// Whether a write is one act of several people, in which only one needs to be a resident.
+pub(crate) fn is_joint(write: &Write) -> bool {
+    use Life::{Adoption, AnnulFact, AnnulMarriage, Birth, Divorce, Marriage, Recognition};
+    matches!(
+        event_of(write),
+        Some(
+            Birth(_)
+                | Marriage(_)
+                | Divorce(_)
+                | Adoption(_)
+                | Recognition(_)
+                | AnnulMarriage(_)
+                | AnnulFact(_)
+        )
+    )
+}
+
+/// The names and birth dates that a write gives with its numbers.
+pub(crate) fn parties(write: &Write) -> &[Party] {
+    if let Some(Kind::Event(event)) = &write.write { &event.parties } else { &[] }
+}
+
+pub(crate) fn is_key_of(key: &PersonKey, party: &Party) -> bool {
+    matches!(&key.key, Some(Key::PersonalId(number)) if *number == party.personal_id)
+}
+
+/// Whether a write may name an outsider by this key, if the name and birth date agree.
+pub(crate) fn identifies(write: &Write, key: &PersonKey) -> bool {
+    is_joint(write) && parties(write).iter().any(|party| is_key_of(key, party))
+}
