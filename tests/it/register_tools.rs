@@ -302,13 +302,33 @@ fn register_tools_for_events_and_households() {
 }
 
 #[test]
+fn register_tools_tell_no_residence_from_an_unknown_one_and_preview_no_past() {
+    let (_folder, dev, here, there) = two_clerks();
+    let [left, unknown] = [("Hoa", "271450001"), ("Mai", "271450002")]
+        .map(|(name, cmnd)| format!("uid={}", here.person(name, "female", cmnd)));
+    here.does(&["event", "deregister", "--id", &left, "--on", "2020", "--reason", "a", "--decision", "b"]);
+    here.does(&["person", "patch", "--id", &unknown, r#"{"permanent_residence": null}"#]);
+    for (person, verdict) in [(&left, "no_match"), (&unknown, "not_available")] {
+        let shown = there.shows(1, &["verify", "--id", person, "--permanent-residence", "00070@v34"]);
+        assert!(shown.contains(verdict), "{shown}");
+    }
+    let shown =
+        here.shows(0, &["event", "move", "--id", &left, "--to", "00070@v34", "--since", "2010", "--check"]);
+    assert!(!shown.contains("Hoa"), "an empty preview would look like no change: {shown}");
+    dev.interrupt();
+}
+
+#[test]
 fn register_tools_take_events_as_clerks_write_them() {
     let (_folder, dev, here, there) = two_clerks();
     let (minh, hoa) = (here.person("Minh", "male", "012345678"), here.person("Hoa", "female", "271450001"));
     let (one, other) = (format!("uid={minh}"), format!("uid={hoa}"));
     here.does(&["event", "marriage", &one, "271450001", "--on", "15/06/2026", "--document", "KH 1/2026"]);
     let home = "Số 5, phường Hoàn Kiếm, Hà Nội";
-    here.does(&["event", "move", "--id", &one, "--id", &other, "--to", home]);
+    for person in [&one, &other] {
+        here.does(&["person", "patch", "--id", person, r#"{"permanent_residence_since": "2010"}"#]);
+    }
+    here.does(&["event", "move", "--id", &one, "--id", &other, "--to", home, "--since", "16/06/2026"]);
     let nowhere = "phường Hoàn Kiếmm, Hà Nội";
     here.fails(2, &["event", "move", "--id", &one, "--to", nowhere], "no commune has this name");
     let shown = there.shows(0, &["person", "history", "--id", &one]);

@@ -172,7 +172,12 @@ impl Register {
 }
 
 fn lives_here(person: &Person) -> bool {
-    let temporary = person.temporary_residences.iter().filter_map(|residence| residence.address.as_ref());
+    // The events give a stay no last day, so one that has it has ended.
+    let temporary = person
+        .temporary_residences
+        .iter()
+        .filter(|it| it.until.is_none())
+        .filter_map(|residence| residence.address.as_ref());
     let mut homes = person.permanent_residence.iter().chain(&person.current_residence).chain(temporary);
     homes.any(|home| home.unit_code == PROVINCES[0])
 }

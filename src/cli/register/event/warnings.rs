@@ -80,6 +80,7 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::MaritalStatusDropped,
             D::NationalityDropped,
             D::EndsMarriage,
+            D::OlderThanRecord,
         ],
         "recognize" => &[
             D::ParentAge,

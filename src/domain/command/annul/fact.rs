@@ -9,7 +9,7 @@ use dancu_proto::registry::{
 
 use super::{annulment, death, family, household};
 use crate::command::rules::household::{has_head, members};
-use crate::command::rules::{citizenship, couple};
+use crate::command::rules::{act, citizenship, couple};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::history::resolve_merges;
 use crate::command::view::{Step, Stop, View};
@@ -25,7 +25,7 @@ pub(crate) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulFac
     let relative =
         annul.relative.as_ref().map(|key| people.find(Some(key), RELATIVE, RELATIVE)).transpose()?;
     let all = people.facts(uid);
-    let Some(position) = select(people, &all, annul, relative)? else {
+    let Some(position) = select(people, (uid, &all), annul, relative)? else {
         return Stop::rejected(ErrorReason::EventConflict, PERSON, api::ANNUL_FACT_NOT_RECORDED);
     };
     let fact = &all[position];
@@ -65,12 +65,14 @@ pub(crate) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulFac
 /// so that a repeated request does not annul the next one. A residence or a nationality that came with the record needs its number.
 fn select<V: View>(
     people: &Drafts<'_, V>,
-    all: &[Fact],
+    (uid, all): (u64, &[Fact]),
     annul: &AnnulFact,
     relative: Option<u64>,
 ) -> Step<V, Option<usize>> {
     let is_of_event = |it: &Fact| {
-        facts::revision(it) > 0 && it.recorded.as_ref().is_some_and(|by| by.write() != WriteKind::Birth)
+        facts::revision(it) > 0 && facts::write_of(it) != WriteKind::Birth
+// A writer without access cannot list the facts, and means its own.
+&& (people.had_access(uid) || act::is_own(people, it))
     };
     let mut candidates = Vec::new();
     for (position, fact) in all.iter().enumerate().filter(|(_, fact)| fact.kind == annul.kind) {

@@ -131,7 +131,8 @@ impl Ending {
             return conflict("corrects", api::CORRECTS_NO_SUCH_FACT);
         } else if !ends(position).all(|end| act::has_document(people) && is_of_later_marriage(end)) {
             return conflict(of_date, api::DIVORCE_ALREADY_RECORDED);
-        } else if ends(position).next().is_some() {
+        } else if let Some(later) = ends(position).next() {
+            act::may_correct(people, later.recorded.as_ref())?;
             // The recorded divorce must end a second marriage of the couple, which has not arrived yet.
             people.doubts.push((Doubt::EventDate, of_date));
         }

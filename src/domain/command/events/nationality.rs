@@ -32,6 +32,11 @@ pub(crate) fn change<V: View>(people: &mut Drafts<'_, V>, change: &NationalityCh
             _ => Likeness::Related,
         })
     })?;
+    for (_, displaced) in
+        facts::valid(&all, new.kind()).filter(|(_, it)| act.held().is_none() && it.since == new.since)
+    {
+        act::may_correct(people, displaced.recorded.as_ref())?;
+    }
     act.notice(people, ON);
     let position = act::store(people, uid, act, new, ON);
     if facts::last(&people.facts(uid), FactKind::Nationality) != Some(position) {

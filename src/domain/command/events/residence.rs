@@ -196,6 +196,14 @@ pub(crate) fn deregister<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Der
     if !precedes_death(people.get(uid), &on) {
         return Stop::rejected(ErrorReason::PersonInactive, PERSON, api::PERSON_DECEASED);
     }
+    if people
+        .get(uid)
+        .permanent_residence
+        .as_ref()
+        .is_some_and(|home| !people.stamp.origin.licence.covers_address(home))
+    {
+        return Stop::rejected(ErrorReason::EventConflict, PERSON, api::DEREGISTRATION_ELSEWHERE);
+    }
     let new = facts::new(HOME, event.on);
     let act = act::identify(people, (&all, HOME), |_, it| {
         (it.address.is_none() && it.since.is_some()).then_some(if it.since == event.on {
@@ -260,8 +268,11 @@ fn update_households<V: View>(
         update_roles(people, head, PreviousHead::Another, &moving, FILE)?;
     }
     for uid in members(people, file)?.into_iter().filter(|member| !moving.contains(member)) {
-        let home = people.record(uid)?.and_then(|member| member.permanent_residence);
-        if home.is_some_and(|home| !is_one_home(&home, &to)) {
+        let member = people.record(uid)?.unwrap_or_default();
+        // A comparison would reveal the address of a member whom the writer may not read.
+        if !people.stamp.origin.licence.covers(&member)
+            || member.permanent_residence.is_some_and(|home| !is_one_home(&home, &to))
+        {
             people.doubts.push((Doubt::HouseholdAddress, "move.to"));
             break;
         }

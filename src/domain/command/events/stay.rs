@@ -4,7 +4,8 @@
 //! is an unconfirmed fact, and a current residence is only in its change request.
 
 use dancu_proto::registry::{
-    Doubt, Fact, FactKind, FactUndo, Move, PartialDate, ResidenceKind, TemporaryResidence,
+    ChangeRequestKind, Doubt, Fact, FactKind, FactUndo, Move, PartialDate, Person, ResidenceKind,
+    TemporaryResidence,
 };
 
 use crate::command::rules::act::{self, Likeness};
@@ -13,6 +14,7 @@ use crate::command::view::{Step, View};
 use crate::consistency::{is_one_home, is_within_term, overlap};
 use crate::date::{day_in_viet_nam, day_of, surely_before};
 use crate::facts::{self, stays};
+use crate::policy::Licence;
 
 const STAY: FactKind = FactKind::TemporaryResidence;
 
@@ -20,16 +22,17 @@ const STAY: FactKind = FactKind::TemporaryResidence;
 pub(crate) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Move) -> Step<V> {
     let (licence, today) = (people.stamp.origin.licence, day_in_viet_nam(people.stamp.counters.time_ms));
     let has_ended = change.until.is_some_and(|last| surely_before(&last, &today));
-    // A person without a permanent residence has no commune to confirm a past stay, which gives no access either.
-    let is_exempt = has_ended && people.get(uid).permanent_residence.is_none();
-    let is_unconfirmed = licence.is_of_communes() && !people.had_access(uid) && !is_exempt;
+    let is_unconfirmed = people.stamp.request != Some(ChangeRequestKind::Stay)
+        && needs_confirmation(licence, people.get(uid), change, &today);
     if is_unconfirmed {
         people.must_change(uid);
     } else if let Some(to) = &change.to {
         licence.vouch_for(people.edit(uid), to, has_ended);
     }
     match change.kind() {
-        ResidenceKind::Temporary if people.stamp.confirms_stay => confirm(people, uid, &stay_of(change)),
+        ResidenceKind::Temporary if people.stamp.request == Some(ChangeRequestKind::Stay) => {
+            confirm(people, uid, &stay_of(change));
+        }
         ResidenceKind::Temporary => add(people, uid, stay_of(change), is_unconfirmed)?,
         _ if is_unconfirmed => {}
         _ => people.edit(uid).current_residence.clone_from(&change.to),
@@ -37,7 +40,33 @@ pub(crate) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Mov
     Ok(())
 }
 
-pub(crate) fn stay_of(change: &Move) -> TemporaryResidence {
+/// Whether another agency must confirm a temporary or current residence that this writer records.
+pub(crate) fn needs_confirmation(
+    licence: &Licence,
+    person: &Person,
+    change: &Move,
+    today: &PartialDate,
+) -> bool {
+    let is_past = |day: Option<PartialDate>| day.is_some_and(|day| surely_before(&day, today));
+    let (home, mut stays) = (person.permanent_residence.as_ref(), person.temporary_residences.iter());
+    if !licence.is_of_communes() || home.is_some_and(|home| licence.covers_address(home)) {
+        return false;
+    }
+    if licence.covers(person) {
+        // A host may renew a stay, but not claim days from before it.
+        let first_day = TemporaryResidence { address: None, since: change.since, until: change.since };
+        return is_past(change.since)
+            && !stays.any(|it| {
+                overlap(it, &first_day) && it.address.as_ref().is_some_and(|it| licence.covers_address(it))
+            });
+    }
+    // A person without any residence has no commune to confirm a past stay, which gives no access either.
+    !is_past(change.until)
+        || home.or(person.current_residence.as_ref()).is_some()
+        || stays.any(|it| !is_past(it.until))
+}
+
+fn stay_of(change: &Move) -> TemporaryResidence {
     TemporaryResidence { address: change.to.clone(), since: change.since, until: change.until }
 }
 
@@ -46,10 +75,10 @@ fn registered(fact: &Fact) -> TemporaryResidence {
     TemporaryResidence { address: fact.address.clone(), since: fact.since, until: facts::term(fact) }
 }
 
-/// Confirms a recorded stay as it is now.
+/// Confirms a recorded stay, unless it has been corrected since.
 fn confirm<V: View>(people: &mut Drafts<'_, V>, uid: u64, stay: &TemporaryResidence) {
     people.change_facts(uid, |all, source| {
-        let is_meant = |it: &&mut Fact| facts::is_valid(it) && is_same_stay(&registered(it), stay);
+        let is_meant = |it: &&mut Fact| facts::is_valid(it) && registered(it) == *stay;
         all.iter_mut().filter(is_meant).for_each(|it| stays::confirm(it, source));
     });
 }
@@ -62,7 +91,7 @@ fn add<V: View>(
     is_unconfirmed: bool,
 ) -> Step<V> {
     let (all, today, had_access) =
-        (people.facts(uid), day_of(people.stamp.counters.time_ms), people.had_access(uid));
+        (people.facts(uid), day_of(people.stamp.counters.time_ms), people.had_access(uid) && !is_unconfirmed);
     let compare = |held: &Fact| {
         let likeness = (held.kind() == STAY).then(|| compare(people, &all, held, &new))?;
         let may_change =
@@ -71,7 +100,11 @@ fn add<V: View>(
     };
     let likeness: Vec<_> = all.iter().map(compare).collect();
     let act = act::identify(people, (&all, STAY), |at, _| likeness[at])?;
-    let held = act.held();
+    // An unconfirmed stay is exactly what its request shows, so it is never joined with another.
+    let held = act.held().filter(|at| {
+        !stays::is_unconfirmed(&all[*at])
+            || (new.since.is_some() && !is_another_period(&registered(&all[*at]), &new))
+    });
     let old = held.map(|at| registered(&all[at]));
     // Both dates differ in a renewal, but so they do if a document narrows its own period.
     let is_renewal = people.corrects == 0
@@ -152,7 +185,7 @@ fn compare<V: View>(
 }
 
 /// Whether two stays overlap, at one address.
-pub(crate) fn is_same_stay(held: &TemporaryResidence, new: &TemporaryResidence) -> bool {
+fn is_same_stay(held: &TemporaryResidence, new: &TemporaryResidence) -> bool {
     let homes = held.address.as_ref().zip(new.address.as_ref());
     homes.is_some_and(|(held, new)| held.detail.is_empty() == new.detail.is_empty() && is_one_home(held, new))
         && overlap(held, new)

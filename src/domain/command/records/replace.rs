@@ -8,10 +8,11 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::PersonRow;
 
-use crate::command::rules::{aliases, couple, protected_fields};
+use crate::command::rules::{act, aliases, couple, protected_fields};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::is_same_home;
+use crate::date::{surely_before, years_after};
 use crate::facts::homes;
 use crate::fields::RESIDENCE_SINCE;
 use crate::{facts, patch};
@@ -47,6 +48,7 @@ pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
 /// date of death also dates the end of the spouse's marriage. Rejects a value that denies a recorded event.
 fn follow_up<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V> {
     let Some(row) = people.row(uid).filter(|_| people.has_current_rules()) else { return Ok(()) };
+    check_recorded_acts(people, uid, &row.facts)?;
     let (Some(before), after) = (&row.person, people.edit(uid)) else { return Ok(()) };
     let is_by = |it: &Fact, write| facts::write_of(it) == write;
     let has_married =
@@ -81,6 +83,47 @@ fn follow_up<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V> {
     }
     if is_redated {
         couple::settle_death(people, uid, "person.physical_status")?;
+    }
+    Ok(())
+}
+
+/// Checks what an update does to the stored facts that events have recorded.
+fn check_recorded_acts<V: View>(people: &mut Drafts<'_, V>, uid: u64, stored: &[Fact]) -> Step<V> {
+    let draft = &people.drafts()[&uid];
+    let changes_marriage = draft.before().is_some_and(|it| {
+        (&it.relations, it.marital_status) != (&draft.after.relations, draft.after.marital_status)
+    });
+    if stored.is_empty() || (people.may_undo && !changes_marriage) {
+        return Ok(());
+    }
+    let all = people.facts(uid);
+    for old in stored.iter().filter(|it| matches!(facts::write_of(it), WriteKind::Marriage | WriteKind::Move))
+    {
+        let Some(new) = all.iter().find(|it| (it.kind, it.number) == (old.kind, old.number)) else {
+            continue;
+        };
+        if old.relative.is_some() && new.relative.is_none() {
+            return Stop::rejected(
+                ErrorReason::EventConflict,
+                "person.relations",
+                api::RECORD_CONTRADICTS_EVENT,
+            );
+        }
+        if (old.since, &old.relative, &old.ends) != (new.since, &new.relative, &new.ends) {
+            act::may_correct(people, old.recorded.as_ref())?;
+        }
+    }
+    // A list that still says "married" within a year after the end has most likely missed it.
+    let mut marriages = facts::valid(&all, FactKind::Marriage).map(|(_, it)| it).rev();
+    if let (Some(listed), Some(previous)) = (marriages.next(), marriages.next())
+        && facts::revision(listed) == people.stamp.revision
+        && listed.since.is_none()
+        && let Some(ended) = facts::end_of(&all, previous).and_then(|end| end.on)
+        && !surely_before(&years_after(&ended, 1), &facts::known_from(listed))
+        && people.may_warn(&[])
+        && people.stamp.origin.licence.reads_history()
+    {
+        people.doubts.push((Doubt::EndedMarriage, "person.marital_status"));
     }
     Ok(())
 }

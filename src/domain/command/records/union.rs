@@ -5,7 +5,9 @@
 //! its stated parents and spouse, and its death, which `merge.rs` compares.
 
 use dancu_messages::api;
-use dancu_proto::registry::{Doubt, EndCause, ErrorReason, Fact, FactKind, WriteKind};
+use dancu_proto::registry::{
+    Doubt, EndCause, ErrorReason, Fact, FactKind, MaritalStatus, Person, PersonField, WriteKind,
+};
 
 use crate::command::rules::{citizenship, couple, spouse};
 use crate::command::transaction::drafts::Drafts;
@@ -70,6 +72,14 @@ fn add<V: View>(
         let place = place(&all, theirs, position);
         let previous =
             facts::valid(&all[..place], FactKind::PermanentResidence).next_back().map(|(_, it)| it);
+        // A deregistration ends only the residence that it was about.
+        let ended = facts::last(&theirs[..position], fact.kind()).map(|it| &theirs[it]);
+        if fact.kind() == FactKind::PermanentResidence
+            && fact.address.is_none()
+            && previous.zip(ended).is_some_and(|(own, ended)| !homes::share_address(own, ended))
+        {
+            continue;
+        }
         if let Some(home) = previous.filter(|it| {
             it.kind == fact.kind && homes::share_address(it, fact) && fact.residence_file_no.is_empty()
         }) {
@@ -81,9 +91,26 @@ fn add<V: View>(
     if overlaps(&all) > overlaps(&own) + overlaps(theirs) {
         return Stop::rejected(ErrorReason::EventConflict, DUPLICATE, api::MERGE_DIFFERENT_SPOUSES);
     }
+    let before = people.get(survivor).clone();
     people.change_facts(survivor, |held, _| *held = all);
+    if replaces_observation(&own, &before, people.get(survivor))
+        && people.may_warn(&[PersonField::PermanentResidence])
+    {
+        people.doubts.push((Doubt::OlderThanRecord, DUPLICATE));
+    }
     citizenship::revoke_cards(people, survivor);
     couple::settle(people, survivor, DUPLICATE)
+}
+
+/// Whether the duplicate's events have replaced a value of the survivor that has no date, and so may be the later one.
+fn replaces_observation(own: &[Fact], before: &Person, after: &Person) -> bool {
+    let is_observed = |kind| facts::last(own, kind).is_some_and(|it| own[it].since.is_none());
+    let was_parted = before.marital_status() == MaritalStatus::DivorcedOrWidowed
+        && facts::last(own, FactKind::Marriage).is_none();
+    (before.nationalities != after.nationalities && is_observed(FactKind::Nationality))
+        || (before.permanent_residence != after.permanent_residence
+            && is_observed(FactKind::PermanentResidence))
+        || (before.marital_status != after.marital_status && was_parted)
 }
 
 fn is_carried(theirs: &[Fact], position: usize) -> bool {

@@ -105,7 +105,7 @@ pub(crate) fn may_correct<V: View>(people: &Drafts<'_, V>, recorded: Option<&Fac
     {
         return Ok(());
     }
-    Stop::rejected(ErrorReason::EventConflict, "corrects", api::CORRECTS_OTHER_AGENCY)
+    Stop::rejected(ErrorReason::ApprovalRequired, "", api::WRITE_NEEDS_APPROVAL)
 }
 
 pub(crate) fn has_document<V: View>(people: &Drafts<'_, V>) -> bool {

@@ -294,6 +294,10 @@ fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -
         }
     }
     let field = at(entering[0], "residence_file_no");
+    let joins = entering.iter().any(|draft| draft.before().is_none_or(|it| it.residence_file_no != file));
+    if joins && is_elsewhere(people, file)? {
+        return Stop::rejected(ErrorReason::EventConflict, &field, api::HOUSEHOLD_ELSEWHERE);
+    }
     let most = household_limit(people.stamp.counters.level);
     if members.len() > most {
         let detail = api::HouseholdTooLarge { max: most };
@@ -318,6 +322,23 @@ fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -
         return Stop::rejected(ErrorReason::EventConflict, &at(entering[0], "household_role"), detail);
     }
     Ok(())
+}
+
+/// Whether a household has members, but none whom the writer has access to, before or after the write. An annulment only
+/// restores a membership.
+fn is_elsewhere<V: View>(people: &Drafts<'_, V>, file: &str) -> Step<V, bool> {
+    let licence = people.stamp.origin.licence;
+    if !people.has_current_rules() || !licence.is_of_provinces() || people.annuls.is_some() {
+        return Ok(false);
+    }
+    let members = super::household::members(people, file)?;
+    for &uid in &members {
+        let was_covered = people.drafts().contains_key(&uid) && people.had_access(uid);
+        if was_covered || people.record(uid)?.is_some_and(|it| licence.covers(&it)) {
+            return Ok(false);
+        }
+    }
+    Ok(!members.is_empty())
 }
 
 fn at(draft: &Draft, field: &str) -> String {

@@ -120,9 +120,7 @@ pub(crate) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Opt
     let (all, source) = (people.facts(draft.after.uid), people.fact_source());
     let is_new = |it: &Option<FactSource>| it.as_ref() == Some(&source);
     let has_document = |it: &Option<FactSource>| act::is_same_document(people, it.as_ref());
-    let is_outdated = |held: &Fact, on: Option<PartialDate>| {
-        on.is_some_and(|on| surely_before(&years_after(&on, 1), &facts::known_from(held)))
-    };
+
     for fact in &all {
         let divorce = fact.ends.iter().find(|end| couple::is_dissolution(end) && is_new(&end.recorded));
         let is_same_divorce = |old: &FactEnd| {
@@ -157,12 +155,23 @@ pub(crate) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Opt
             return Some(Doubt::OlderThanRecord);
         }
     }
+    replaces_newer_value(people, &all).then_some(Doubt::OlderThanRecord)
+}
+
+/// Whether the record still had an undated value more than a year after an event.
+fn is_outdated(held: &Fact, on: Option<PartialDate>) -> bool {
+    on.is_some_and(|on| surely_before(&years_after(&on, 1), &facts::known_from(held)))
+}
+
+/// Whether this write's event replaces such a residence or nationality.
+fn replaces_newer_value<V: View>(people: &Drafts<'_, V>, all: &[Fact]) -> bool {
     let replaces_newer = |(kind, field)| {
-        let mut newest = facts::valid(&all, kind).map(|(_, fact)| fact).rev();
+        let mut newest = facts::valid(all, kind).map(|(_, fact)| fact).rev();
         let (Some(new), Some(held)) = (newest.next(), newest.next()) else { return false };
         let has_value = held.address.is_some() || !held.nationalities.is_empty();
-        is_new(&new.recorded)
+        facts::revision(new) == people.stamp.revision
             && has_value
+            && (held.nationalities != new.nationalities || !facts::homes::share_address(held, new))
             && held.since.is_none()
             && is_outdated(held, new.since)
             && people.may_warn(&[field])
@@ -171,7 +180,7 @@ pub(crate) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Opt
         (FactKind::PermanentResidence, PersonField::PermanentResidence),
         (FactKind::Nationality, PersonField::Nationalities),
     ];
-    kinds.into_iter().any(replaces_newer).then_some(Doubt::OlderThanRecord)
+    kinds.into_iter().any(replaces_newer)
 }
 
 /// Whether a person married or divorced after a day.

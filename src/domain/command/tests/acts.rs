@@ -407,3 +407,37 @@ fn contradicting_dates_of_death_are_doubted() {
             .contains(&Doubt::EventDate)
     );
 }
+
+#[test]
+fn outdated_entry_does_not_replace_a_hidden_address() {
+    let mut r = super::reach::register([citizen("Lan", Gender::Female, "1990")], &[], &[]);
+    let to = |home| documented(moves(1, home, "2020"), "CT");
+    for write in [to("Số 2"), to("Số 3"), super::protections::hide(1)] {
+        applied(&run(&mut r, write));
+    }
+    for write in [lists(1, "Lan"), to("Số 2"), moves(1, "Số 3", "2024")] {
+        applied(&super::reach::send(&mut r, write));
+        assert_eq!(
+            (record(&r, 1).permanent_residence, record(&r, 1).permanent_residence_since),
+            (at("00070", "Số 3"), Some(date("2020")))
+        );
+    }
+}
+
+#[test]
+fn outdated_list_neither_drops_nor_revives_a_marriage() {
+    let row = Person { marital_status: MaritalStatus::Married.into(), ..Person::default() };
+    let lists = |uid, path| patch(Key::PersonUid(uid), &[path], row.clone(), 0).write.unwrap();
+    let mut r =
+        after([marries(1, 2, "1990"), divorces(1, 2, "2026-05"), marries_unregistered(3, "Mai", "1990")]);
+    assert_eq!(doubts(&mut r, context(), lists(1, "marital_status")), [Doubt::EndedMarriage]);
+    assert_eq!(refused(&run(&mut r, lists(3, "relations"))), (EventConflict, "person.relations"));
+}
+
+#[test]
+fn merge_does_not_silently_replace_the_values_of_the_survivor() {
+    let mut r = after([moves(1, "Số 2", "2000"), deregisters(3, "2020"), becomes(3, "FR", "2000")]);
+    assert!(doubts(&mut r, context(), merge(1, 3)).contains(&Doubt::OlderThanRecord));
+    applied(&run_confirmed(&mut r, merge(1, 3)));
+    assert_eq!(record(&r, 1).permanent_residence, at("00070", "Số 2"));
+}

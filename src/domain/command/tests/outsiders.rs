@@ -93,11 +93,18 @@ fn agency_annuls_only_its_own_act_about_an_outsider() {
     let (mut r, annul) = (neighbors(), |uid| annuls(uid, FactKind::PermanentResidence, 0));
     applied(&send(&mut r, deregisters(1, "2020")));
     assert!(applied(&send(&mut r, annul(1))).2);
+    applied(&send(&mut r, moves(1, "Số 2", "2019")));
     for (uid, reason) in [(1, EventConflict), (2, PersonNotFound)] {
         let another = dancu_proto::registry::RequestContext { agency_id: "OTHER".into(), ..context() };
         applied(&run_as(&mut r, another, deregisters(uid, "2021")));
-        assert_eq!(refused(&send(&mut r, annul(uid))).0, reason);
+        let theirs = edited(annul(uid), |it| {
+            if let Some(Life::AnnulFact(it)) = &mut it.event {
+                it.number = 4;
+            }
+        });
+        assert_eq!(refused(&send(&mut r, theirs)).0, reason);
     }
+    assert!(applied(&send(&mut r, annul(1))).2 && record(&r, 1).permanent_residence.is_none());
 }
 
 #[test]
@@ -117,4 +124,13 @@ fn unregistered_spouse_who_may_have_a_record_is_noticed() {
             Marriage { one: key(1), other: None, unregistered: Some(spouse), on: Some(date("2020")) };
         assert_eq!(doubts(&mut neighbors(), context(), event(Life::Marriage(marriage))), expected);
     }
+}
+
+#[test]
+fn resident_cannot_join_a_household_elsewhere() {
+    let (mut r, joins) = (neighbors(), |uid| {
+        super::households::moves(&[(uid, dancu_proto::registry::HouseholdRole::Sibling)], "HK1", home("79"))
+    });
+    applied(&run(&mut r, joins(2)));
+    assert_eq!(refused(&send(&mut r, joins(1))), (EventConflict, "move.residence_file_no"));
 }

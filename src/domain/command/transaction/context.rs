@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
-use dancu_proto::registry::{ErrorReason, Rejection, RequestContext, Written};
+use dancu_proto::registry::{ChangeRequestKind, ErrorReason, Rejection, RequestContext, Written};
 
 use crate::command::view::{Counters, Effect};
 use crate::policy::Licence;
@@ -40,7 +40,7 @@ impl<'a, V> CommandContext<'a, V> {
             position,
             counters,
             named: None,
-            confirms_stay: false,
+            request: None,
         }
     }
 }
@@ -68,8 +68,8 @@ pub(crate) struct WriteContext<'a> {
     pub(crate) counters: Counters,
     /// The people that earlier writes of the same all-or-nothing batch have drafted. They must not appear again.
     pub(crate) named: Option<&'a BTreeSet<u64>>,
-    /// Whether the write is the approval of a stay that has been recorded already.
-    pub(crate) confirms_stay: bool,
+    /// The kind of the change request in which a second officer approves the write, if any.
+    pub(crate) request: Option<ChangeRequestKind>,
 }
 
 impl WriteContext<'_> {

@@ -44,7 +44,7 @@ pub(crate) struct Drafts<'a, V: View> {
     pub(crate) corrects: u32,
     /// The revision of that fact, which identifies the act among the facts of its other parties.
     pub(crate) corrected_act: Option<u64>,
-    /// Whether the event may correct another agency's act.
+    /// Whether the write may correct or remove another agency's act.
     pub(crate) may_undo: bool,
     /// Whether the write is part of an import, which is not checked for probable duplicates.
     pub(crate) is_import: bool,

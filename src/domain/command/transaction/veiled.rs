@@ -193,6 +193,8 @@ impl<'a, V: View> Veiled<'a, V> {
                     veil.hide_values(after);
                 } else if self.is_provincial && veil.hides_whereabouts() {
                     discard_replacements(after, before);
+                } else if veil.hides_whereabouts() && is_outdated(after, &stored.facts, source) {
+                    (after.permanent_residence, after.residence_file_no) = Default::default();
                 } else if self.has_facts && veil.hides_whereabouts() && source.write() == WriteKind::Move {
                     earlier_home = take_earlier_home(after, stored);
                 }
@@ -306,6 +308,24 @@ impl<'a, V: View> Veiled<'a, V> {
         }
         Ok(())
     }
+}
+
+/// Whether a written address is one that the person has left, without a new date, or a move that has been corrected or annulled. A
+/// writer who could see that would get a warning.
+fn is_outdated(after: &Person, stored: &[Fact], source: &FactSource) -> bool {
+    let Some(address) = &after.permanent_residence else { return false };
+    let is_undone = |it: &Fact| {
+        let sent = facts::digest(&Fact {
+            since: after.permanent_residence_since,
+            address: Some(address.clone()),
+            ..it.clone()
+        });
+        it.recorded.as_ref().is_some_and(|by| !by.document.is_empty() && by.document == source.document)
+            && (it.undo.iter().any(|undo| undo.superseded.contains(&sent))
+                || (it.annulled.is_some() && facts::digest(it) == sent))
+    };
+    (after.permanent_residence_since.is_none() && facts::homes::has_left(stored, address))
+        || stored.iter().any(is_undone)
 }
 
 /// Removes the written addresses and household that would replace hidden ones.

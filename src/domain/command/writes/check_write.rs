@@ -26,8 +26,8 @@ pub(crate) fn decide<V: View>(
     let licence = at.origin.licence;
     validate::context_for_write(at.origin.context)?;
     licence.may_do(write, "")?;
-    let written = match write::decide(at.view, &at.write_context(0), write) {
-        Ok(applied) => applied.written,
+    let (written, needs_approval) = match write::decide_or_propose(at.view, &at.write_context(0), write) {
+        Ok((applied, needs_approval)) => (applied.written, needs_approval),
         Err(Stop::Rejected(why)) => return Ok(decision(Vec::new(), Reply::Write(why.into()), at.counters)),
         Err(fault) => return Err(fault),
     };
@@ -37,7 +37,7 @@ pub(crate) fn decide<V: View>(
         Written { person_uid, changed: written.changed, unusual: written.unusual, ..Written::default() };
     let has_preview = wants_preview && licence.may_read_whole().is_ok();
     let changes = if has_preview { preview(at, write)? } else { Vec::new() };
-    let needs_approval = licence.needs_approval(write);
+
     let reply = if needs_approval || !changes.is_empty() {
         Reply::Checked(CheckedWrite { outcome: Some(outcome.into()), needs_approval, changes }.into())
     } else {
@@ -50,7 +50,8 @@ pub(crate) fn decide<V: View>(
 /// value to put back.
 fn preview<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Vec<RecordChange>> {
     let licence = at.origin.licence;
-    let applied = write::decide(&Veiled::new(at.view, licence, at.counters), &at.write_context(0), write)?;
+    let (applied, _) =
+        write::decide_or_propose(&Veiled::new(at.view, licence, at.counters), &at.write_context(0), write)?;
     let record = |row: &PersonRow| editions::reworded(row, at.counters.level).or_else(|| row.person.clone());
     let mut changes = Vec::new();
     for effect in &applied.effects {
@@ -74,7 +75,13 @@ fn preview<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Vec<Re
         }
     }
     changes.sort_by_key(|change| change.after.as_ref().is_none_or(|it| it.uid != applied.written.person_uid));
-    changes.truncate(PREVIEWED);
+    // A change of the past would look like no change.
+    let bare = |it: &Option<Person>| {
+        it.clone().map(|it| Person { record_revision: 0, provenance: Vec::new(), ..it })
+    };
+    let is_of_past =
+        outsiders::event_of(write).is_some() && changes.iter().all(|it| bare(&it.before) == bare(&it.after));
+    changes.truncate(if is_of_past { 0 } else { PREVIEWED });
     Ok(changes)
 }
 

@@ -4,7 +4,7 @@
 use dancu_messages::api;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
-use dancu_proto::registry::{ErrorReason, Event, Person, Write};
+use dancu_proto::registry::{ChangeRequestKind, ErrorReason, Event, Person, Write};
 
 use super::{requests, trail};
 use crate::command::events::{adoption, birth, correction, death, divorce, marriage, nationality, residence};
@@ -29,11 +29,26 @@ pub(crate) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write)
     Ok(applied)
 }
 
+/// Decides a write that will be proposed if it needs approval, and returns whether it does.
+pub(crate) fn decide_or_propose<V: View>(
+    view: &V,
+    stamp: &WriteContext<'_>,
+    write: &Write,
+) -> Step<V, (Applied, bool)> {
+    match decide(view, stamp, write) {
+        Err(Stop::Rejected(why)) if why.reason() == ErrorReason::ApprovalRequired => Ok((
+            decide(view, &WriteContext { request: Some(ChangeRequestKind::Proposal), ..*stamp }, write)?,
+            true,
+        )),
+        decided => Ok((decided?, stamp.origin.licence.needs_approval(write))),
+    }
+}
+
 fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
     let view = Veiled::new(view, stamp.origin.licence, stamp.counters);
     let mut people = Drafts::new(&view, stamp);
     people.sees_warnings = stamp.origin.licence.may_know_why(write);
-    people.may_undo = stamp.origin.licence.may_undo(write);
+    people.may_undo = stamp.request.is_some() || stamp.origin.licence.may_undo(write);
     people.kind = trail::kind_of_write(write);
     let kind = validate::frame(write, stamp.counters.level)?;
     let strangers = parties::admit(&mut people, write)?;

@@ -11,7 +11,7 @@ use dancu_proto::registry::{
 
 use super::files::Files;
 use super::{Actor, OPEN_PER_PERSON, people_of};
-use crate::command::events::stay::{is_same_stay, stay_of};
+use crate::command::events::stay::needs_confirmation;
 use crate::command::transaction::context::{Applied, WriteContext};
 use crate::command::view::{Effect, Step, View};
 use crate::date::day_in_viet_nam;
@@ -74,13 +74,15 @@ pub(super) fn move_of(write: &Write) -> Option<(&Event, &Move)> {
 /// The kind of request that a local writer's move needs, if any. `before` is the mover's stored record.
 fn referral(stamp: &WriteContext<'_>, change: &Move, before: &Person) -> Option<Kind> {
     let licence = stamp.origin.licence;
-    let veil = Veil::of(before, &day_in_viet_nam(stamp.counters.time_ms));
+    let today = day_in_viet_nam(stamp.counters.time_ms);
+    let veil = Veil::of(before, &today);
     if veil.hides_whereabouts() && !licence.sees_protected() {
         return Some(Kind::ProtectedMove);
     }
     // Agencies that are limited to provinces predate requests, and nobody may be reviewing theirs.
-    let is_unconfirmed = change.kind() != ResidenceKind::Permanent && !licence.covers(before);
-    (is_unconfirmed && licence.is_of_communes()).then_some(Kind::Stay)
+    let is_unconfirmed =
+        change.kind() != ResidenceKind::Permanent && needs_confirmation(licence, before, change, &today);
+    (is_unconfirmed && stamp.request != Some(Kind::Stay)).then_some(Kind::Stay)
 }
 
 /// A move of several people, reduced to one of them. A permanent move keeps its date, however late it is approved.
@@ -115,7 +117,7 @@ fn refer<V: View>(
             continue;
         }
         let is_separate = match new.kind() {
-            ResidenceKind::Temporary => !is_same_stay(&stay_of(&old), &stay_of(&new)),
+            ResidenceKind::Temporary => old != new,
             _ => old.since != new.since && old.to != new.to,
         };
         if is_separate && waiting < OPEN_PER_PERSON {

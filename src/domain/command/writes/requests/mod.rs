@@ -247,7 +247,7 @@ impl<V: View> Desk<'_, '_, V> {
     fn check_proposal(&self, write: &Write) -> Taken<V, ()> {
         self.at.origin.licence.may_do(write, "")?;
         self.check_officer()?;
-        self.evaluate(write, self.actor.context, Kind::Proposal)?.map(drop).map_err(Refused::Write)
+        self.evaluate(write, self.actor.context, None)?.map(drop).map_err(Refused::Write)
     }
 
     fn check_officer(&self) -> Result<(), Rejection> {
@@ -261,18 +261,15 @@ impl<V: View> Desk<'_, '_, V> {
         if self.actor.context.officer_proven { Ok(()) } else { Err(denied()) }
     }
 
+    /// Evaluates a write, and returns whether it needs approval. `request` is the kind of the request that approves it now.
     fn evaluate(
         &self,
         write: &Write,
         context: &RequestContext,
-        kind: Kind,
-    ) -> Step<V, Result<Applied, Rejection>> {
+        request: Option<Kind>,
+    ) -> Step<V, Result<(Applied, bool), Rejection>> {
         let at = CommandContext { origin: Origin { context, ..self.at.origin }, ..*self.at };
-        match write::decide(
-            at.view,
-            &WriteContext { confirms_stay: kind == Kind::Stay, ..at.write_context(0) },
-            write,
-        ) {
+        match write::decide_or_propose(at.view, &WriteContext { request, ..at.write_context(0) }, write) {
             Err(Stop::Rejected(why)) => Ok(Err(why)),
             decided => decided.map(Ok),
         }
@@ -356,9 +353,9 @@ impl<V: View> Desk<'_, '_, V> {
             [uid].into_iter().chain(people.into_iter().filter(|other| *other != uid)).collect();
         let proposal = Proposal { change_request_id: filed.request.id.clone(), ..Proposal::default() };
         let context = RequestContext { proposal: Some(proposal.into()), ..self.actor.context.clone() };
-        let applied = self.evaluate(write, &context, Kind::Report)?.map_err(Refused::Write)?;
+        let (applied, needs_approval) = self.evaluate(write, &context, None)?.map_err(Refused::Write)?;
         let corrected = self.changed_by(&filed, write, &applied)?;
-        if licence.needs_approval(write) {
+        if needs_approval {
             self.check_officer()?;
             self.actor.propose(&mut filed, write.clone(), &asked.note);
             return Ok((filed, None));
@@ -406,7 +403,8 @@ impl<V: View> Desk<'_, '_, V> {
         context
             .confirmed
             .extend(filed.request.confirmed.iter().filter(|it| !approver.confirmed.contains(it)));
-        let evaluated = self.evaluate(&write, &context, filed.request.kind())?;
+        let evaluated =
+            self.evaluate(&write, &context, Some(filed.request.kind()))?.map(|(applied, _)| applied);
         if self.is_outdated(&filed, &write, evaluated.as_ref().ok())? {
             return Err(reject(ErrorReason::ChangeRequestState, "id", api::CHANGE_REQUEST_OUTDATED).into());
         }

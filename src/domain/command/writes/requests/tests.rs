@@ -1,5 +1,7 @@
 //! Tests the life cycle of change requests, their routing and their limits, with two communes, a bank and a protecting agency.
 
+mod acts;
+
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::write_outcome::Outcome;
@@ -394,72 +396,6 @@ fn stay_is_confirmed_by_the_home_commune() {
     );
     assert_eq!(r.step(NEIGHBOR, &request.id, Action::Approve), Ok(State::Applied));
     r.send(CLERK, gets_phone(3)).unwrap();
-}
-
-#[test]
-fn unconfirmed_residence_replaces_nothing_and_is_confirmed_alone() {
-    let mut r = registry();
-    let places = |r: &Register| {
-        let person = crate::command::tests::record(r, 3);
-        let stays = person.temporary_residences.into_iter().map(|it| it.address);
-        stays.chain([person.current_residence]).flatten().map(|it| it.unit_code).collect::<Vec<_>>()
-    };
-    for kind in [ResidenceKind::Temporary, ResidenceKind::Current] {
-        r.send(NEIGHBOR, moves(3, kind, "00008", "")).unwrap();
-        r.send(CLERK, moves(3, kind, HERE, "")).unwrap();
-    }
-    r.send(CLERK, reach::stays_in(3, HERE, 2020)).unwrap();
-    assert_eq!(places(&r), ["00008"; 2]);
-    let mut requests = r.requests();
-    requests.sort_by_key(|it| std::cmp::Reverse(it.steps[0].time_ms));
-    for (request, expected) in
-        requests.iter().zip([[HERE, "00008", "00008"], [HERE, "00008", HERE], [HERE; 3]])
-    {
-        assert_eq!(r.step(NEIGHBOR, &request.id, Action::Approve), Ok(State::Applied));
-        assert_eq!(places(&r), expected);
-    }
-}
-
-#[test]
-fn approval_of_a_stay_keeps_a_later_correction() {
-    let (mut r, stay) = (registry(), |until| timelines::stays(3, "Số 7", "2024-06-01", until));
-    r.send(CLERK, stay("2025")).unwrap();
-    r.send(NEIGHBOR, stay("2024-08")).unwrap();
-    let (id, corrected) = (r.requests().remove(0).id, r.persons[&3].clone());
-    assert_eq!((r.step(NEIGHBOR, &id, Action::Approve), &r.persons[&3]), (Ok(State::Applied), &corrected));
-}
-
-#[test]
-fn report_about_the_past_is_closed_by_its_correction() {
-    let mut r = registry();
-    let id = r.report_of(1, &[PersonField::PermanentResidence]).unwrap().id;
-    assert_eq!(r.correct(CLERK, &id, timelines::settles(1, "Số 2", "2010")), Ok(State::Applied));
-    assert_eq!(crate::command::tests::record(&r, 1).permanent_residence, home(HERE));
-}
-
-#[test]
-fn correction_of_another_agencys_act_needs_approval() {
-    let (mut r, becomes) =
-        (registry(), |uid, to| timelines::documented(timelines::becomes(uid, to, "2020"), "N1"));
-    applied(&life_events::run(&mut r, becomes(1, "KR")));
-    r.send(CLERK, becomes(2, "KR")).unwrap();
-    assert_eq!(
-        [1, 2].map(|uid| r.send(CLERK, becomes(uid, "VN")).err()),
-        [Some(ErrorReason::EventConflict), None]
-    );
-}
-
-#[test]
-fn protected_moves_wait_together_and_apply_by_their_dates() {
-    let mut r = registry();
-    applied(&life_events::run(&mut r, hide(1)));
-    for on in ["2026-05", "2026-03"] {
-        r.send(CLERK, timelines::settles(1, on, on)).unwrap();
-    }
-    for request in r.requests() {
-        assert_eq!(r.step(GUARD, &request.id, Action::Approve), Ok(State::Applied));
-    }
-    assert_eq!(crate::command::tests::record(&r, 1).residence_file_no, "HK202605");
 }
 
 #[test]
