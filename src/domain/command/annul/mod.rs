@@ -8,7 +8,7 @@
 //!
 //! * Normally the later change is kept.
 //! * If keeping the later change may be wrong, the sender must confirm the annulment first (a plausibility warning, see
-//!   `doubt.rs`). An example is annulling a man's death after his wife has remarried.
+//!   `rules::doubt`). An example is annulling a man's death after his wife has remarried.
 //! * If the later change contradicts the state to restore, the annulment is rejected with a message that says what to do first.
 //!
 //! Annulling the same event a second time changes nothing, even if the request id is different.

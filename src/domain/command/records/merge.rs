@@ -44,7 +44,7 @@ pub(crate) fn merge<V: View>(people: &mut Drafts<'_, V>, merge: &MergePersons) -
     let taken = std::mem::replace(source, merged_record(source.clone(), survivor));
     take_numbers(people.edit(survivor), taken.clone());
     let Some(theirs) = theirs else { return Ok(()) };
-    union::unite(people, survivor, &theirs)?;
+    union::unite(people, survivor, duplicate, &theirs)?;
     warn_of_dropped_values(people, survivor, &taken);
     Ok(())
 }

@@ -19,9 +19,16 @@ use crate::facts::{self, homes};
 const DUPLICATE: &str = "duplicate";
 
 /// Adds the facts of a duplicate that this write has merged.
-pub(super) fn unite<V: View>(people: &mut Drafts<'_, V>, survivor: u64, theirs: &[Fact]) -> Step<V> {
+pub(super) fn unite<V: View>(
+    people: &mut Drafts<'_, V>,
+    survivor: u64,
+    duplicate: u64,
+    theirs: &[Fact],
+) -> Step<V> {
     let is_whole = stores_merges(people.stamp.counters.level);
-    add(people, survivor, theirs, people.stamp.revision, |fact| is_whole || is_link(theirs, fact))
+    add(people, (survivor, duplicate), theirs, people.stamp.revision, |fact| {
+        is_whole || is_link(theirs, fact)
+    })
 }
 
 /// Adds the facts that a merge from before cluster version 6 has left behind.
@@ -37,7 +44,7 @@ pub(super) fn complete<V: View>(people: &mut Drafts<'_, V>, survivor: u64, dupli
     // The merge took the duplicate out of its household, which may have changed since.
     let without_household = |fact| Fact { residence_file_no: String::new(), household_role: 0, ..fact };
     let theirs: Vec<_> = facts::of_row(&row).into_iter().map(without_household).collect();
-    add(people, survivor, &theirs, merged_at, |fact| !is_link(&theirs, fact))
+    add(people, (survivor, duplicate), &theirs, merged_at, |fact| !is_link(&theirs, fact))
 }
 
 fn is_link(all: &[Fact], fact: &Fact) -> bool {
@@ -46,7 +53,7 @@ fn is_link(all: &[Fact], fact: &Fact) -> bool {
 
 fn add<V: View>(
     people: &mut Drafts<'_, V>,
-    survivor: u64,
+    (survivor, duplicate): (u64, u64),
     theirs: &[Fact],
     merged_at: u64,
     is_wanted: impl Fn(&Fact) -> bool,
@@ -97,6 +104,12 @@ fn add<V: View>(
         && people.may_warn(&[PersonField::PermanentResidence])
     {
         people.doubts.push((Doubt::OlderThanRecord, DUPLICATE));
+    }
+    if before.temporary_residences != people.get(survivor).temporary_residences {
+        // A stay that gave no access to the duplicate gives none to the survivor.
+        let mut marks = people.get(duplicate).unconfirmed_provinces.clone();
+        marks.retain(|it| !before.unconfirmed_provinces.contains(it));
+        people.edit(survivor).unconfirmed_provinces.append(&mut marks);
     }
     citizenship::revoke_cards(people, survivor);
     couple::settle(people, survivor, DUPLICATE)

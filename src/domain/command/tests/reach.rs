@@ -125,6 +125,15 @@ fn stay_that_a_province_records_itself_gives_it_no_access_until_it_is_confirmed(
 }
 
 #[test]
+fn merge_confirms_no_stay() {
+    let lan = || Person { permanent_residence: home("01"), ..of(Gender::Female, 1990) };
+    let mut r = register([lan(), lan()], &["24"], &[]);
+    applied(&send(&mut r, moves(2, ResidenceKind::Temporary, "24", "")));
+    applied(&run(&mut r, super::life_events::merge(1, 2)));
+    assert_eq!((record(&r, 1).temporary_residences.len(), has_access(&r, 1)), (1, false));
+}
+
+#[test]
 fn stay_that_has_ended_confirms_nothing() {
     for kind in [ResidenceKind::Temporary, ResidenceKind::Current] {
         let mut r = two_provinces();

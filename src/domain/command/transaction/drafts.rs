@@ -1,7 +1,7 @@
 //! Holds the drafts of one write. A draft is a working copy of a record that the write refers to or changes.
 //!
 //! A write looks up each person by key and gets a draft, which holds both the stored row and the record as it will be after the
-//! write. The write's operation edits the drafts. `finish.rs` then checks the changed drafts and produces the rows to write.
+//! write. The write's operation edits the drafts. `rules::finish` then checks the changed drafts and produces the rows to write.
 //!
 //! If a request refers to a record directly, that record must be *in use*: neither deactivated nor merged into another record.
 //! This rule does not extend to the records of the person's relatives. A divorce, a death or a merge updates a relative's record
@@ -52,7 +52,7 @@ pub(crate) struct Drafts<'a, V: View> {
     pub(crate) sees_warnings: bool,
     /// The annulled event, if the write is an annulment: stored in each version that it creates.
     pub(crate) annuls: Option<Annulment>,
-    /// The plausibility warnings that the operation itself raised, each with its request field. See `doubt.rs`.
+    /// The plausibility warnings that the operation itself raised, each with its request field. See `rules::doubt`.
     pub(crate) doubts: Vec<(Doubt, &'static str)>,
     /// People who get a new version even when their record does not change.
     pub(crate) force_version: BTreeSet<u64>,
@@ -74,7 +74,7 @@ pub(crate) struct Draft {
     reworded: Option<Box<Person>>,
     /// The record after the write.
     pub(crate) after: Person,
-    /// All facts after the write, once it has changed any. `finish.rs` translates later edits of `after`.
+    /// All facts after the write, once it has changed any. `rules::finish` translates later edits of `after`.
     pub(crate) facts: Option<Vec<Fact>>,
 }
 
