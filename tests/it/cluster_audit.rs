@@ -119,6 +119,34 @@ async fn cluster_audit_returns_accesses_at_every_node() {
     cluster.assert_no_errors();
 }
 
+/// A search that waits for a node takes at least a second.
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_audit_search_does_not_wait_for_a_hung_province() {
+    let mut cluster = Cluster::start(1, 1).await;
+    let uid = add_person(&cluster, 1).await;
+    let mut verification = api::verification(&cluster.fleet.nodes[1].client_address());
+    let lists = async |cluster: &Cluster, request: &str| {
+        counted(&history(cluster, 0, uid).await.0).contains_key(request)
+    };
+    verification.verify(VerifyRequest { options: None, ..verify("before", uid) }).await.unwrap();
+    eventually("the first access", TIMEOUT, async || lists(&cluster, "before").await.then_some(())).await;
+    cluster.node(1).pause().unwrap();
+    eventually("ten prompt searches in a row", TIMEOUT, async || {
+        for _ in 0..10 {
+            let started = Instant::now();
+            assert!(lists(&cluster, "before").await);
+            (started.elapsed().as_secs() == 0).then_some(())?;
+        }
+        Some(())
+    })
+    .await;
+    cluster.node(1).resume().unwrap();
+    cluster.ready(1).await;
+    let mut verification = api::verification(&cluster.fleet.nodes[1].client_address());
+    verification.verify(verify("after", uid)).await.unwrap();
+    eventually("the second access", TIMEOUT, async || lists(&cluster, "after").await.then_some(())).await;
+}
+
 /// A death that a province records is found, counted and proved at the central nodes.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_audit_shows_who_recorded_a_death() {

@@ -5,7 +5,7 @@
 //!
 //! A *transfer* fetches from one node until it has everything, in chunks that are sized to the link (see `peer::chunk_size`). Each
 //! chunk is durable before the next is requested. Callers may stop waiting for a transfer, but never cancel it, so it makes progress
-//! at any link speed.
+//! at any link speed. They do not wait for a member that has stopped responding.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use dancu_proto::cluster::{Member, NodeRole};
 use dancu_proto::store::AuditLogExtent;
+use futures::FutureExt as _;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
@@ -29,6 +30,12 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A log that was completely fetched from its writer this recently is not also fetched from other copies.
 const RECENTLY: Duration = Duration::from_secs(3);
+
+/// A member that has not responded for this long counts as hung.
+const HUNG: Duration = Duration::from_secs(2);
+
+/// A request that fails within this time was refused, and did not run into a timeout.
+const PROMPT: Duration = Duration::from_millis(250);
 
 /// Why a transfer ended early.
 type Failure = Box<dyn std::error::Error + Send + Sync>;
@@ -49,11 +56,31 @@ pub struct Transfers {
     running: Mutex<BTreeMap<(u64, Subject), Lock>>,
     /// When each log was last completely fetched from its writer.
     caught_up: Mutex<BTreeMap<u64, Instant>>,
+    /// Since when each member has left the requests for its log without a response.
+    unanswered: Mutex<BTreeMap<u64, Instant>>,
     /// Only one central node sends its copies at a time, so that no record is transferred twice.
     copying: tokio::sync::Mutex<()>,
 }
 
-/// Starts a transfer from each member as soon as its previous one has ended, and waits for them until `deadline`.
+impl Transfers {
+    /// Runs a request to a member, and notes whether the member hangs. A prompt failure delays no caller, so it counts as a response.
+    async fn watch<T, E>(&self, node_id: u64, request: impl Future<Output = Result<T, E>>) -> Result<T, E> {
+        let sent = Instant::now();
+        self.unanswered.lock().entry(node_id).or_insert(sent);
+        let response = request.await;
+        if response.is_ok() || sent.elapsed() < PROMPT {
+            self.unanswered.lock().remove(&node_id);
+        }
+        response
+    }
+
+    fn is_hung(&self, node_id: u64) -> bool {
+        self.unanswered.lock().get(&node_id).is_some_and(|since| since.elapsed() >= HUNG)
+    }
+}
+
+/// Starts a transfer from each member as soon as its previous one has ended, and waits until `deadline` for those whose
+/// member does not hang.
 pub(super) async fn fetch(replica: &Arc<Replica>, audit: &Arc<Audit>, deadline: Instant) {
     // The voters could never catch up with copies that keep growing.
     if replica.draining.is_active() {
@@ -61,10 +88,16 @@ pub(super) async fn fetch(replica: &Arc<Replica>, audit: &Arc<Audit>, deadline: 
     }
     let mut transfers = Vec::new();
     for (member, _) in leader::others(&replica.raft) {
-        if member.role() == NodeRole::Central {
-            transfers.push(transfer(replica.clone(), audit.clone(), member.clone(), Subject::Copies));
+        let copies = (member.role() == NodeRole::Central).then_some(Subject::Copies);
+        for subject in copies.into_iter().chain([Subject::OwnLog]) {
+            let transfer = transfer(replica.clone(), audit.clone(), member.clone(), subject);
+            if replica.transfers.is_hung(member.node_id) {
+                // The first poll starts it, unless the previous one still runs.
+                transfer.now_or_never();
+            } else {
+                transfers.push(transfer);
+            }
         }
-        transfers.push(transfer(replica.clone(), audit.clone(), member, Subject::OwnLog));
     }
     drop(timeout_at(deadline, join_all(transfers)).await);
 }
@@ -92,7 +125,8 @@ async fn fetch_own_log(replica: &Replica, audit: &Arc<Audit>, member: &Member) -
         // The first access opens the copy, which may take a while.
         let copies = audit.clone();
         let held = audit::blocking(move || copies.archive().coverage(node_id)).await??.held;
-        let response = replica.calls.read_audit(member, held, CHUNK_TIMEOUT).await?;
+        let response =
+            replica.transfers.watch(node_id, replica.calls.read_audit(member, held, CHUNK_TIMEOUT)).await?;
         let (copies, first, size) = (audit.clone(), response.first, response.size);
         if first > held {
             if held > 0 || has_longer_copy(replica, node_id, first).await {
@@ -161,5 +195,27 @@ async fn fetch_copy(
         let (key, copies) =
             (replica.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key, audit.clone());
         audit::blocking(move || copies.extend_copy(node_id, &excerpt, theirs.size, &key)).await??;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn member_hangs_until_it_responds_or_refuses_promptly() {
+        let transfers = Transfers::default();
+        for (takes, outcome, is_hung) in [
+            (HUNG, Ok(()), false),
+            (HUNG / 2, Err(()), false),
+            (HUNG / 2, Err(()), true),
+            (Duration::ZERO, Err(()), false),
+            (HUNG, Err(()), true),
+            (HUNG, Ok(()), false),
+        ] {
+            let request = tokio::time::advance(takes).map(|()| outcome);
+            assert_eq!(transfers.watch(4, request).await, outcome);
+            assert_eq!([4, 5].map(|node_id| transfers.is_hung(node_id)), [is_hung, false]);
+        }
     }
 }
