@@ -5,11 +5,13 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use dancu::audit::log::segments;
 use dancu::cli::lab::fleet::Host;
 use dancu::machine::now_ms;
-use dancu::proto::registry::ReadOptions;
+use dancu::proto::registry::{ReadOptions, ReadPersonRequest};
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
+use futures::future::join_all;
 
 /// A shim that shifts a process's clock. libfaketime cannot be used, because a node does not start under it.
 const SHIM: &str = r"
@@ -37,18 +39,22 @@ fn ahead(folder: &Path, by: Duration) -> Vec<String> {
     vec!["env".to_owned(), format!("LD_PRELOAD={}", library.display())]
 }
 
+/// Three hosts. The clock of the first is five days ahead.
+fn hosts(folder: &Path) -> Vec<Host> {
+    let [.., high, low] = std::process::id().to_be_bytes();
+    let host = |n: u8| Host {
+        address: IpAddr::V4(Ipv4Addr::new(127, 60 + n, high, low.max(1))),
+        data_dir: folder.join(n.to_string()),
+        enter: if n == 0 { ahead(folder, Duration::from_hours(5 * 24)) } else { Vec::new() },
+    };
+    (0..3).map(host).collect()
+}
+
 /// The leader's timestamps determine when request ids and old versions expire, so an incorrect time must not enter the log.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_clocks_fast_clock_of_a_leader_does_not_change_the_log_time() {
     let folder = tempfile::tempdir().unwrap();
-    let days = Duration::from_secs(5 * 86_400);
-    let [.., high, low] = std::process::id().to_be_bytes();
-    let host = |n: u8| Host {
-        address: IpAddr::V4(Ipv4Addr::new(127, 60 + n, high, low.max(1))),
-        data_dir: folder.path().join(n.to_string()),
-        enter: if n == 0 { ahead(folder.path(), days) } else { Vec::new() },
-    };
-    let cluster = Cluster::start_on((0..3).map(host).collect(), 3, 0, |_| ()).await;
+    let cluster = Cluster::start_on(hosts(folder.path()), 3, 0, |_| ()).await;
     let lead = async |node: usize| {
         let id = cluster.status(node).await.member.unwrap().node_id;
         eventually("the node to lead", TIMEOUT, async || {
@@ -69,4 +75,30 @@ async fn cluster_clocks_fast_clock_of_a_leader_does_not_change_the_log_time() {
     let written = Duration::from_millis(history.unwrap().versions[0].written_at_ms);
     let now = Duration::from_millis(now_ms());
     assert!(written.abs_diff(now) < Duration::from_secs(60), "written {:?} from now", written.abs_diff(now));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_clocks_fast_clock_of_a_voter_deletes_no_audit_record() {
+    let folder = tempfile::tempdir().unwrap();
+    let cluster = Cluster::start_on(hosts(folder.path()), 3, 0, |config| {
+        (config.audit.segment_mb, config.audit.retention_days) = (1, 2);
+    })
+    .await;
+    let mut registry = api::registry(&cluster.fleet.nodes[1].client_address());
+    let written = registry.create_person(api::create("add", citizen(1))).await.unwrap().into_inner().written;
+    let key = Some(api::by_uid(written.unwrap().person_uid));
+    let request = ReadPersonRequest { context: api::context("read"), key, options: None };
+    let read = async |_: u32| registry.clone().read_person(request.clone()).await.unwrap();
+    let node_id = cluster.status(1).await.member.unwrap().node_id;
+    let copy = dancu::audit::folder(&folder.path().join("0"), node_id);
+    // The voter applies the retention after each round of copying.
+    let mut newest = 0;
+    for _ in 0..3 {
+        let next_segment = async || {
+            join_all((0..64).map(read)).await;
+            segments::list(&copy).ok()?.pop().filter(|first| *first > newest)
+        };
+        newest = eventually("the copy to get another segment", TIMEOUT, next_segment).await;
+    }
+    assert_eq!(segments::list(&copy).unwrap()[0], 0);
 }

@@ -9,9 +9,9 @@ use super::{filter, line};
 use bytes::Bytes;
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::{AccessRecord, DisclosedAccess, LogCoverage, QueryAccessesRequest};
-use dancu_ui::audit::gaps;
 use dancu_ui::audit::words::{AccessInWords, Names};
 use dancu_ui::audit::writes::{log_name, unrecorded};
+use dancu_ui::audit::{deleted, gaps};
 use dancu_ui::connect::{Connect, PersonArgs};
 use dancu_ui::json::whole;
 use dancu_ui::language::{localize, tr};
@@ -262,7 +262,8 @@ pub fn table_of(accesses: &[AccessRecord], names: &Names) -> String {
 /// Describes what the result omits: further matches, audit records that were not searched, and writes that have no record.
 pub fn omissions_text(coverage: &[LogCoverage], more: bool) -> String {
     let more = more.then(|| localize(m::AUDIT_MORE));
-    more.into_iter().chain(gaps(coverage)).chain(unrecorded(coverage)).collect::<Vec<_>>().join("\n")
+    let notes = deleted(coverage).into_iter().chain(unrecorded(coverage));
+    more.into_iter().chain(gaps(coverage)).chain(notes).collect::<Vec<_>>().join("\n")
 }
 
 /// Selects the person.

@@ -21,7 +21,7 @@ use dancu_sha256::{hex, unhex};
 use dancu_ui::audit::usage::{Counts, Use, Uses};
 use dancu_ui::audit::words::AccessInWords;
 use dancu_ui::audit::writes::{log_name, unrecorded};
-use dancu_ui::audit::{Names, gaps};
+use dancu_ui::audit::{Names, deleted, gaps};
 use dancu_ui::connect::person_key;
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{grouped, shell_word};
@@ -149,7 +149,8 @@ fn accesses(found: &AccessHistoryResponse, params: &FormData, names: &Names) -> 
     }
 }
 
-/// Warns about nodes whose audit logs could not be searched completely, and says which writes have no record.
+/// Warns about nodes whose audit logs could not be searched completely, and says which records were deleted and which
+/// writes have none.
 pub fn incomplete(coverage: &[LogCoverage]) -> Markup {
     let gaps = gaps(coverage);
     html! {
@@ -159,7 +160,7 @@ pub fn incomplete(coverage: &[LogCoverage]) -> Markup {
                 ul { @for gap in gaps { li { (gap) } } }
             }
         }
-        @if let Some(note) = unrecorded(coverage) { p.quiet.small { (note) } }
+        @for note in deleted(coverage).into_iter().chain(unrecorded(coverage)) { p.quiet.small { (note) } }
     }
 }
 

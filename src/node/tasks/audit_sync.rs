@@ -15,7 +15,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use dancu_encryption::Files;
 use dancu_proto::registry::{Checkpoint, LogCoverage};
@@ -158,12 +158,17 @@ async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
         }
         maintained = maintained.and(audit_backlog::measure(&replica, &audit).await);
         let centrals: Vec<u64> = leader::voters(&replica.raft).into_iter().collect();
+        // The time of the last applied entry, which one wrong clock cannot advance. See `raft::clocks`.
+        let agreed_ms = replica.state.applied().time_ms;
         let tidying = audit::blocking(move || {
             let indexed = if central { audit.index_new_records() } else { Ok(()) };
             // Runs even if indexing failed: one unreadable log must not block the deletion of old records from the others.
             let retained = match retention_days {
                 0 => Ok(()),
-                days => audit.retain(Duration::from_secs(days * 86_400), &centrals),
+                days => {
+                    let since = Duration::from_millis(agreed_ms.saturating_sub(days * 86_400_000));
+                    audit.retain_since(UNIX_EPOCH + since, &centrals)
+                }
             };
             indexed.and(retained)
         });
@@ -268,7 +273,10 @@ fn coverage(audit: &Audit, mut names: BTreeMap<u64, String>) -> Result<Vec<LogCo
                 Err(_) => (0, through, 0),
             }
         };
-        Ok(LogCoverage { node_id, name, held, known: known.max(held), asked_at_ms, ..LogCoverage::default() })
+        let first = audit.segments_of(node_id).ok().flatten().map_or(0, |log| log.first());
+        let first_ms = if first == 0 { 0 } else { audit.time_of(node_id, first).unwrap_or(0) };
+        let known = known.max(held);
+        Ok(LogCoverage { node_id, name, held, known, asked_at_ms, first, first_ms, ..LogCoverage::default() })
     };
     names.into_iter().map(of).collect()
 }

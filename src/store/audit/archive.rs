@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use dancu_encryption::Files;
@@ -28,7 +28,7 @@ use super::log::segments::Segments;
 use super::log::{Owner, frame};
 use super::merkle::Frontier;
 use super::record::Outline;
-use super::{ClosedReason, folder, logs, record};
+use super::{ClosedReason, ago, folder, logs, record};
 pub use crate::storage::audit_index::RecordPosition;
 use crate::storage::audit_index::{AuditIndex, Rows};
 use crate::storage::error::StorageError;
@@ -295,11 +295,15 @@ impl Archive {
     /// # Errors
     /// Disk failures.
     pub fn forget_places(&self, retention: Duration) -> Result<(), StorageError> {
+        self.forget_places_before(ago(retention))
+    }
+
+    pub(super) fn forget_places_before(&self, time: SystemTime) -> Result<(), StorageError> {
         if !self.data.join("audit").join(INDEX).exists() {
             return Ok(());
         }
-        let retention_ms = u64::try_from(retention.as_millis()).unwrap_or(u64::MAX);
-        self.index()?.forget(now_ms().saturating_sub(retention_ms))
+        let time_ms = time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+        self.index()?.forget(u64::try_from(time_ms).unwrap_or(0))
     }
 
     /// Returns the index, opening it on first use.

@@ -63,7 +63,7 @@ use parking_lot::{Mutex, RwLock};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use self::archive::Archive;
 use self::checkpoint::{Kept, Key};
@@ -141,6 +141,11 @@ pub struct Recorded {
 /// The directory of a node's audit log within the data directory.
 pub fn folder(data: &Path, node_id: u64) -> PathBuf {
     data.join("audit").join(node_id.to_string())
+}
+
+/// A time by this machine's clock.
+fn ago(age: Duration) -> SystemTime {
+    UNIX_EPOCH + Duration::from_millis(now_ms() + 1).saturating_sub(age)
 }
 
 /// The ids of the nodes whose logs are in the data directory, in ascending order.
@@ -351,16 +356,24 @@ impl Audit {
         centrals.iter().filter_map(|central| fetched.get(central).copied()).max()
     }
 
-    /// Deletes segments that were last written more than `retention` ago. From this node's own log, it deletes only records that
-    /// all `centrals` have reported as fetched since this node started. Does nothing while a segment is being rewritten.
-    /// Blocks.
+    /// Like [`Audit::retain_since`], for the segments that were last written more than `retention` ago by this machine's clock.
     ///
     /// # Errors
     /// Disk failures.
     pub fn retain(&self, retention: Duration, centrals: &[u64]) -> Result<(), AuditError> {
+        self.retain_since(ago(retention), centrals)
+    }
+
+    /// Deletes segments that were last written before `since`. From this node's own log, it deletes only records that all `centrals`
+    /// have reported as fetched since this node started. Does nothing while a segment is being rewritten. Blocks.
+    ///
+    /// # Errors
+    /// Disk failures.
+    #[doc(hidden)]
+    pub fn retain_since(&self, since: SystemTime, centrals: &[u64]) -> Result<(), AuditError> {
         let Some(_deleting) = self.replacing.try_lock() else { return Ok(()) };
         let before = |segments: &Segments| {
-            let old = |file: &Segment| file.age().is_some_and(|age| age > retention);
+            let old = |file: &Segment| file.written_at().is_some_and(|at| at < since);
             let files = segments.files();
             files.iter().find(|file| !old(file)).or(files.last()).map_or(0, |first| first.first)
         };
@@ -379,7 +392,7 @@ impl Audit {
             });
             outcome = outcome.and(forgotten);
         }
-        outcome.and(self.archive.forget_places(retention).map_err(AuditError::from))
+        outcome.and(self.archive.forget_places_before(since).map_err(AuditError::from))
     }
 
     /// Signs a checkpoint of this node's log, unless `last` covers all of it. Blocks.

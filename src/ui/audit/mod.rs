@@ -31,10 +31,23 @@ pub fn gaps(coverage: &[LogCoverage]) -> Vec<String> {
             ms if is_stale(of) => localize(m::AuditGapStale { time: time::local(ms) }),
             ms => localize(m::AuditGapKnown { count: of.known, time: time::local(ms) }),
         };
-        let name = if of.name.is_empty() { of.node_id.to_string() } else { of.name.clone() };
-        localize(m::AuditGap { node: name, count: of.held, detail })
+        localize(m::AuditGap { node: node(of), count: of.held, detail })
     };
     behind.map(remark).chain(lost::remarks(coverage)).collect()
+}
+
+/// Says where the logs start whose oldest records have been deleted, if there are any.
+pub fn deleted(coverage: &[LogCoverage]) -> Option<String> {
+    let start = |of: &LogCoverage| match of.first_ms {
+        0 => format!("{}/{}", node(of), of.first),
+        ms => format!("{}/{} ({})", node(of), of.first, time::local(ms)),
+    };
+    let starts: Vec<_> = coverage.iter().filter(|of| of.first > 0).map(start).collect();
+    (!starts.is_empty()).then(|| localize(m::AuditDeleted { starts: starts.join(", ") }))
+}
+
+fn node(of: &LogCoverage) -> String {
+    if of.name.is_empty() { of.node_id.to_string() } else { of.name.clone() }
 }
 
 /// Returns the reason why an access was rejected, or an empty string if it succeeded.
@@ -48,6 +61,21 @@ pub fn reason(record: &AccessRecord) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn search_says_where_each_shortened_log_starts() {
+        let log = |node_id, name: &str, first, first_ms| LogCoverage {
+            node_id,
+            name: name.to_owned(),
+            first,
+            first_ms,
+            ..LogCoverage::default()
+        };
+        let coverage = [log(1, "central-1", 0, 0), log(2, "province-1", 700, 9_000), log(3, "", 20, 0)];
+        assert_eq!(deleted(&coverage[..1]), None);
+        let said = deleted(&coverage).unwrap();
+        assert!(said.ends_with(&format!(": province-1/700 ({}), 3/20", time::local(9_000))), "{said}");
+    }
 
     #[test]
     fn search_names_a_member_that_is_no_longer_reached() {

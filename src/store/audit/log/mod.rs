@@ -39,6 +39,8 @@
 //! | `tree` | the stored hashes of the Merkle tree |
 //! | `mark` | the durability watermark: a file with the number of synced records, which lets recovery detect lost records |
 
+#[doc(hidden)]
+pub mod cursor;
 pub mod disk;
 pub mod frame;
 pub mod mark;

@@ -18,7 +18,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use dancu_encryption::{File, Files};
 use dancu_proto::store::AuditSegment;
@@ -135,7 +135,11 @@ impl Segment {
 
     /// The time since the last write, or `None` if the operating system does not report it.
     pub fn age(&self) -> Option<Duration> {
-        std::fs::metadata(&self.path).ok()?.modified().ok()?.elapsed().ok()
+        self.written_at()?.elapsed().ok()
+    }
+
+    pub(crate) fn written_at(&self) -> Option<SystemTime> {
+        std::fs::metadata(&self.path).ok()?.modified().ok()
     }
 
     /// Adds a record's offset to the sparse index. Must be called in the order of the records.
@@ -180,6 +184,8 @@ impl Segment {
             self.note(position, offset);
             let detail = match frames.advance().map_err(StorageError::io("read", &self.path))? {
                 Found::Record(bytes) => {
+                    #[cfg(test)]
+                    crate::testing::counts::add(|it| &mut it.audit_records);
                     if position >= from && !each(position, bytes) {
                         return Ok(());
                     }
@@ -248,6 +254,20 @@ impl Segments {
     /// The files, in order.
     pub fn files(&self) -> Vec<Arc<Segment>> {
         self.files.read().clone()
+    }
+
+    /// Calls `each` for a record and those before it that must be read to reach it, in their order. Calls it for none if the log lacks
+    /// the record.
+    pub(super) fn visit_up_to(&self, position: u64, mut each: impl FnMut(&[u8])) -> Result<(), AuditError> {
+        let file = {
+            let files = self.files.read();
+            files[..files.partition_point(|file| file.first <= position)].last().cloned()
+        };
+        let Some(file) = file.filter(|_| position < self.size()) else { return Ok(()) };
+        file.visit(position - (position - file.first) % STRIDE, position + 1, |_, record| {
+            each(record);
+            true
+        })
     }
 
     /// Removes the first file, unless it is the only one.

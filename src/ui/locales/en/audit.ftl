@@ -7,6 +7,7 @@ audit-gap = of node { $node } only the first { $count } { $count ->
 audit-gap-unreachable = it was not reached
 audit-gap-stale = it was last reached at { $time }, so any later accesses are missing
 audit-gap-known = it had { $count } at { $time }
+audit-deleted = older records have been deleted, so these logs were searched only from the given record on: { $starts }
 
 ## Column headers
 

@@ -4,6 +4,7 @@ audit-gap = nút { $node }: chỉ tìm trong { $count } bản ghi đầu tiên; 
 audit-gap-unreachable = không liên lạc được với nút này
 audit-gap-stale = lần cuối liên lạc được với nút này là lúc { $time }, nên thiếu các lượt truy cập sau đó, nếu có
 audit-gap-known = nút này có { $count } bản ghi lúc { $time }
+audit-deleted = các bản ghi cũ hơn đã bị xóa, nên chỉ tìm trong các nhật ký sau kể từ bản ghi được nêu: { $starts }
 
 ## Column headers
 

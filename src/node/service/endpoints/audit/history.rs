@@ -2,7 +2,7 @@
 //! methods use that index.
 
 use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use dancu_messages::api;
@@ -21,6 +21,7 @@ use crate::service::lookup::Lookup;
 use crate::service::read::{LicensedView, valid_key};
 use crate::service::status;
 use dancu_store::audit::archive::RecordPosition;
+use dancu_store::audit::log::cursor::Cursor;
 use dancu_store::audit::{Audit, AuditError, gaps, record};
 
 /// Default number of accesses in a response.
@@ -151,6 +152,9 @@ pub async fn query(call: &Lookup, request: QueryAccessesRequest) -> Result<Query
     let (audit, mut coverage) = fetch_all_logs(call).await?;
     for of in &mut coverage {
         of.gaps.retain(|gap| gaps::overlaps(gap, request.from_ms, request.until_ms));
+        if (1..request.from_ms).contains(&of.first_ms) {
+            (of.first, of.first_ms) = (0, 0);
+        }
     }
     let via_node_ids = nodes_of(call, &request.via)?;
     let (via, max_bytes) = (via_node_ids.clone(), call.max_message_bytes() / 2);
@@ -223,11 +227,12 @@ pub(super) fn read(
     let mut page = Page::default();
     let mut bytes = 0;
     let searched = places.len().min(searched);
+    let mut cursors = BTreeMap::new();
     for (number, place) in places[..searched].iter().enumerate() {
-        let Ok(Some(segments)) = audit.segments_of(place.node_id) else { continue };
-        let found = segments.read(place.position, 0)?.into_iter().next();
-        let found = found.filter(|(position, _)| *position == place.position);
-        let access = found.and_then(|(position, bytes)| record::decode(&bytes, place.node_id, position).ok());
+        let open = || audit.segments_of(place.node_id).ok().flatten().map(Cursor::new);
+        let Some(cursor) = cursors.entry(place.node_id).or_insert_with(open) else { continue };
+        let found = cursor.get(place.position)?;
+        let access = found.and_then(|bytes| record::decode(bytes, place.node_id, place.position).ok());
         let Some(access) = access.filter(&fits) else { continue };
         bytes += access.encoded_len();
         if bytes > max_bytes && !page.accesses.is_empty() {
