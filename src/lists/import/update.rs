@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use dancu_client::Client;
 use dancu_domain::validate::BATCH_ITEMS;
 use dancu_proto::registry::write::Write as Kind;
-use dancu_proto::registry::{Atomicity, CreatePerson, Person, Write, WriteOutcome};
+use dancu_proto::registry::{Atomicity, CreatePerson, Person, RequestContext, Write, WriteOutcome};
 use dancu_ui::Failure;
 use dancu_ui::failure::{create_private, file_failure};
 use dancu_ui::language::localize;
@@ -153,7 +153,9 @@ impl<'a> Update<'a> {
             let fit = fit.count().max(1);
             let rest = work.split_off(fit);
             let batch = work.iter().flat_map(|work| work.writes.iter().cloned()).collect();
-            let answer = self.client.commit_batch(self.client.context(), batch, Atomicity::Each).await?;
+            let context =
+                RequestContext { fills_only: self.how.policy == Policy::Fill, ..self.client.context() };
+            let answer = self.client.commit_batch(context, batch, Atomicity::Each).await?;
             let mut outcomes = answer.outcomes.into_iter();
             let revision = answer.meta.map_or(0, |meta| meta.revision);
             for work in work {

@@ -69,10 +69,11 @@ fn select<V: View>(
     annul: &AnnulFact,
     relative: Option<u64>,
 ) -> Step<V, Option<usize>> {
+    // A writer without access cannot list the facts, and means its own.
     let is_of_event = |it: &Fact| {
-        facts::revision(it) > 0 && facts::write_of(it) != WriteKind::Birth
-// A writer without access cannot list the facts, and means its own.
-&& (people.had_access(uid) || act::is_own(people, it))
+        facts::revision(it) > 0
+            && facts::write_of(it) != WriteKind::Birth
+            && (people.had_access(uid) || act::is_own(people, it))
     };
     let mut candidates = Vec::new();
     for (position, fact) in all.iter().enumerate().filter(|(_, fact)| fact.kind == annul.kind) {

@@ -75,6 +75,11 @@ fn registered(fact: &Fact) -> TemporaryResidence {
     TemporaryResidence { address: fact.address.clone(), since: fact.since, until: facts::term(fact) }
 }
 
+/// Whether the stay of a move is among the facts, and has been neither annulled nor corrected.
+pub(crate) fn is_recorded(all: &[Fact], change: &Move) -> bool {
+    facts::valid(all, STAY).any(|(_, it)| registered(it) == stay_of(change))
+}
+
 /// Confirms a recorded stay, unless it has been corrected since.
 fn confirm<V: View>(people: &mut Drafts<'_, V>, uid: u64, stay: &TemporaryResidence) {
     people.change_facts(uid, |all, source| {

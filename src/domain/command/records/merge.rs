@@ -23,7 +23,7 @@ use crate::command::view::{Step, Stop, View};
 use crate::date;
 
 /// Merges two records. A merge can be repeated if the duplicate is named by its uid, because its other identifiers already lead to
-/// the survivor. That changes nothing, unless the merge precedes cluster version 6 and has left facts behind.
+/// the survivor. That changes nothing, unless the merge has left facts behind.
 pub(crate) fn merge<V: View>(people: &mut Drafts<'_, V>, merge: &MergePersons) -> Step<V> {
     let survivor = people.find_unmerged(merge.survivor.as_ref(), "survivor")?;
     let duplicate = people.find_unmerged(merge.duplicate.as_ref(), "duplicate")?;

@@ -31,20 +31,24 @@ pub(super) fn unite<V: View>(
     })
 }
 
-/// Adds the facts that a merge from before cluster version 6 has left behind.
+/// Adds the facts that a merge has left behind, because it preceded cluster version 6 or a protection hid them from its writer.
 pub(super) fn complete<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u64) -> Step<V> {
     let row = people.row(duplicate).unwrap_or_default();
     let merged_at = people.get(duplicate).record_revision;
-    if stores_merges(row.level)
-        || !stores_merges(people.stamp.counters.level)
-        || people.facts(survivor).iter().any(|it| facts::merged_at(it) == merged_at)
-    {
+    let mut carried = people.facts(survivor);
+    carried.retain(|it| facts::merged_at(it) == merged_at);
+    let is_complete =
+        (stores_merges(row.level) || !carried.is_empty()) && people.get(survivor).protections.is_empty();
+    if is_complete || !stores_merges(people.stamp.counters.level) {
         return Ok(());
     }
     // The merge took the duplicate out of its household, which may have changed since.
     let without_household = |fact| Fact { residence_file_no: String::new(), household_role: 0, ..fact };
     let theirs: Vec<_> = facts::of_row(&row).into_iter().map(without_household).collect();
-    add(people, (survivor, duplicate), &theirs, merged_at, |fact| !is_link(&theirs, fact))
+    add(people, (survivor, duplicate), &theirs, merged_at, |fact| {
+        !is_link(&theirs, fact)
+            && !carried.iter().any(|it| it.kind == fact.kind && facts::revision(it) == facts::revision(fact))
+    })
 }
 
 fn is_link(all: &[Fact], fact: &Fact) -> bool {

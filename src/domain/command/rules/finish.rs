@@ -65,9 +65,10 @@ pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         let facts = source.as_ref().map(|source| facts_to_store(&mut draft, source)).unwrap_or_default();
         let Draft { row: previous, mut after, .. } = *draft;
         after.record_revision = revision;
-        // `seen_revision` and `interactive` describe the request, not the new version, so they are not stored.
+        // These fields describe the request, not the new version, so they are not stored.
         let context = people.stamp.origin.context.clone();
-        let written_by = RequestContext { seen_revision: 0, interactive: false, ..context };
+        let written_by =
+            RequestContext { seen_revision: 0, interactive: false, fills_only: false, ..context };
         let is_earlier = |ms: &u64| day_in_viet_nam(*ms) != day_in_viet_nam(people.stamp.counters.time_ms);
         let row = PersonRow {
             opened_at_ms: previous.as_deref().map(facts::opened_at).filter(is_earlier).unwrap_or_default(),

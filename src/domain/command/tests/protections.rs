@@ -6,16 +6,17 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    Adoption, AnnulDeath, AnnulMarriage, AnnulMerge, Birth, Death, Divorce, ErrorReason, Gender, Grounds,
-    HouseholdRole, Marriage, Operation, PartialDate, Person, PersonField as F, ProtectionKind, RelatedPerson,
-    RelationKind, ResidenceKind, SetProtection, Write, WriteOutcome,
+    AbsenceDeclaration, Adoption, AnnulDeath, AnnulMarriage, AnnulMerge, Birth, Death, Divorce, ErrorReason,
+    FactKind, Gender, Grounds, HouseholdRole, Marriage, Operation, PartialDate, Person, PersonField as F,
+    ProtectionKind, RelatedPerson, RelationKind, ResidenceKind, SetProtection, Write, WriteOutcome,
 };
 use dancu_testkit::fixtures::context;
 
 use super::life_events::{TODAY, event, key, merge, of, run};
 use super::model::Register;
 use super::prelude::*;
-use super::reach::{home, moves, register, send, stays_in};
+use super::reach::{home, moves, register, send, send_as, stays_in};
+use super::timelines::{facts_of, settles};
 use super::{applied, create, patch, record, refused, update};
 use crate::access;
 use crate::level::{VERSION_4, needed};
@@ -176,6 +177,58 @@ fn values_from_a_writer_without_the_right_are_stored_and_hidden() {
     );
     applied(&send(&mut r, event(Life::Death(Death { person: key(1), on: Some(TODAY), missing: false }))));
     assert!(members(&r, "HS2").is_empty() && record(&r, 1).residence_file_no.is_empty());
+}
+
+#[test]
+fn write_that_only_fills_replaces_no_hidden_value() {
+    let whereabouts = |uid, province, year| {
+        let day = Some(PartialDate { year, ..TODAY });
+        let person = Person {
+            permanent_residence: home(province),
+            current_residence: home(province),
+            residence_file_no: format!("HS{uid}{province}"),
+            household_role: HouseholdRole::Head.into(),
+            absence: Some(AbsenceDeclaration { since: day, until: day }),
+            ..Person::default()
+        };
+        let paths =
+            ["permanent_residence", "current_residence", "residence_file_no", "household_role", "absence"];
+        kind(patch(Key::PersonUid(uid), &paths, person, 0))
+    };
+    let mut r = protected();
+    applied(&run(&mut r, whereabouts(1, "46", 2020)));
+    applied(&run(&mut r, hide(2)));
+    let before = record(&r, 1);
+    for uid in [1, 2] {
+        let outcome =
+            send_as(&mut r, RequestContext { fills_only: true, ..context() }, whereabouts(uid, "01", 2021));
+        assert!(applied(&outcome).2, "a hidden value must look like an empty field");
+    }
+    assert_eq!(access::changed(&before, &record(&r, 1), &WHEREABOUTS), []);
+    assert_eq!((record(&r, 2).permanent_residence, members(&r, "HS146")), (home("01"), vec![1]));
+}
+
+#[test]
+fn writer_with_the_right_completes_a_merge_that_left_hidden_facts_behind() {
+    let dated_homes = |r: &Register, uid| {
+        let homes = facts_of(r, uid).into_iter().filter(|it| it.kind() == FactKind::PermanentResidence);
+        homes.filter_map(|it| Some(it.since?.year)).collect::<Vec<_>>()
+    };
+    for (survivor, duplicate) in [(1, 2), (2, 1)] {
+        let mut r = register([of(Gender::Female, 1990), of(Gender::Female, 1990)], &[], &[]);
+        for write in
+            [settles(1, "Số 1", "2010"), settles(2, "Số 2", "2015"), settles(1, "Số 3", "2020"), hide(1)]
+        {
+            applied(&run(&mut r, write));
+        }
+        let apart = [1, 2].map(|uid| dated_homes(&r, uid));
+        assert_eq!([(); 2].map(|()| applied(&send(&mut r, merge(survivor, duplicate))).2), [true, false]);
+        assert_eq!([(); 2].map(|()| applied(&run(&mut r, merge(survivor, duplicate))).2), [true, false]);
+        assert_eq!(dated_homes(&r, survivor), [2010, 2015, 2020]);
+        assert_eq!(record(&r, survivor).permanent_residence.unwrap().detail, "Số 3");
+        applied(&send(&mut r, unmerge(duplicate)));
+        assert_eq!([1, 2].map(|uid| dated_homes(&r, uid)), apart);
+    }
 }
 
 #[test]

@@ -59,8 +59,13 @@ pub(crate) fn register(
 
 /// Sends a write as the agency, which confirms all warnings.
 pub(crate) fn send(register: &mut Register, write: Kind) -> WriteOutcome {
+    send_as(register, confirming(), write)
+}
+
+/// Like [`send`], with the given request context.
+pub(crate) fn send_as(register: &mut Register, context: RequestContext, write: Kind) -> WriteOutcome {
     let op = Some(Op::Write(Write { write: Some(write) }));
-    let command = Command { context: Some(confirming()), op, licensed: true, ..Command::default() };
+    let command = Command { context: Some(context), op, licensed: true, ..Command::default() };
     let Ok(decision) = decide(register, register.counters, &command);
     register.execute(&decision);
     match decision.reply.reply {

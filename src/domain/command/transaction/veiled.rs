@@ -7,7 +7,7 @@
 //! | the write leaves the field | result |
 //! |---|---|
 //! | empty | The hidden value stays. A death or a merge still ends the household membership. |
-//! | with a single value | It replaces the hidden value, which stays in the history. A provincial writer only fills empty fields. |
+//! | with a single value | It replaces the hidden value, which stays in the history. A provincial writer, or one who asks for that, only fills empty fields. |
 //! | with a list | It is appended to the hidden list. If that is too long, ended stays are dropped, and then the new entries. |
 //!
 //! A provincial writer's move is not lost: `requests::follow` refers it to the protecting agency.
@@ -29,7 +29,7 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
 
-use super::context::Applied;
+use super::context::{Applied, WriteContext};
 use super::links::linked;
 use crate::command::view::{Alias, Counters, Effect, View, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
@@ -44,8 +44,8 @@ use crate::validate::{CONTACTS, LIST_ITEMS, PROVENANCES};
 pub(crate) struct Veiled<'a, V> {
     stored: &'a V,
     sees_through: bool,
-    /// Whether the writer is limited to provinces. Without the right, it has access to nobody whose whereabouts are hidden.
-    is_provincial: bool,
+    /// Whether the write replaces no hidden value. A writer who is limited to provinces has no access to such a person.
+    fills_only: bool,
     time_ms: u64,
     /// Whether rows have facts in this cluster version.
     has_facts: bool,
@@ -56,9 +56,15 @@ pub(crate) struct Veiled<'a, V> {
 impl<'a, V: View> Veiled<'a, V> {
     pub(crate) fn new(stored: &'a V, licence: &Licence, counters: Counters) -> Self {
         let (sees_through, time_ms) = (licence.sees_protected(), counters.time_ms);
-        let is_provincial = licence.is_of_provinces();
+        let fills_only = licence.is_of_provinces();
         let has_facts = has_current_rules(counters.level);
-        Self { stored, sees_through, is_provincial, time_ms, has_facts, has_met_protection: Cell::new(false) }
+        Self { stored, sees_through, fills_only, time_ms, has_facts, has_met_protection: Cell::new(false) }
+    }
+
+    /// The view on which a write is decided.
+    pub(crate) fn for_write(stored: &'a V, stamp: &WriteContext<'_>) -> Self {
+        let view = Self::new(stored, stamp.origin.licence, stamp.counters);
+        Self { fills_only: view.fills_only || stamp.origin.context.fills_only, ..view }
     }
 
     fn today(&self) -> PartialDate {
@@ -191,7 +197,7 @@ impl<'a, V: View> Veiled<'a, V> {
                 if source.write() == WriteKind::Merge {
                     // The writer cannot tell whether the duplicate's residences are later than the hidden ones.
                     veil.hide_values(after);
-                } else if self.is_provincial && veil.hides_whereabouts() {
+                } else if self.fills_only && veil.hides_whereabouts() {
                     discard_replacements(after, before);
                 } else if veil.hides_whereabouts() && is_outdated(after, &stored.facts, source) {
                     (after.permanent_residence, after.residence_file_no) = Default::default();
@@ -328,7 +334,7 @@ fn is_outdated(after: &Person, stored: &[Fact], source: &FactSource) -> bool {
         || stored.iter().any(is_undone)
 }
 
-/// Removes the written addresses and household that would replace hidden ones.
+/// Removes the written addresses, household and absence that would replace hidden ones.
 fn discard_replacements(after: &mut Person, stored: &Person) {
     if stored.permanent_residence.is_some() || !stored.residence_file_no.is_empty() {
         after.permanent_residence = None;
@@ -336,6 +342,9 @@ fn discard_replacements(after: &mut Person, stored: &Person) {
     }
     if stored.current_residence.is_some() {
         after.current_residence = None;
+    }
+    if stored.absence.is_some() {
+        after.absence = None;
     }
 }
 

@@ -45,7 +45,7 @@ pub(crate) fn decide_or_propose<V: View>(
 }
 
 fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
-    let view = Veiled::new(view, stamp.origin.licence, stamp.counters);
+    let view = Veiled::for_write(view, stamp);
     let mut people = Drafts::new(&view, stamp);
     people.sees_warnings = stamp.origin.licence.may_know_why(write);
     people.may_undo = stamp.request.is_some() || stamp.origin.licence.may_undo(write);

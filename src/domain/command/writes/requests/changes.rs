@@ -10,6 +10,7 @@ use dancu_proto::store::PersonRow;
 use super::files::Filed;
 use super::follow::move_of;
 use super::{Desk, people_of};
+use crate::command::events::stay;
 use crate::command::transaction::context::Applied;
 use crate::command::transaction::veiled::Veiled;
 use crate::command::view::{Effect, Step, Stop, View, revision_of, uid_of};
@@ -53,7 +54,7 @@ impl<V: View> Desk<'_, '_, V> {
     }
 
     /// Whether a write would now meet other records than those that its proposer saw. A move that the registry referred is outdated
-    /// only by a later residence of its kind, unless their dates order the two.
+    /// only by a later residence of its kind, unless their dates order the two. A stay is outdated if nothing is left to confirm.
     pub(super) fn is_outdated(
         &self,
         filed: &Filed,
@@ -61,6 +62,14 @@ impl<V: View> Desk<'_, '_, V> {
         applied: Option<&Applied>,
     ) -> Step<V, bool> {
         let since = filed.row.proposed_at_revision;
+        if let Some((_, change)) = move_of(write)
+            && (filed.request.kind(), change.kind()) == (Kind::Stay, ResidenceKind::Temporary)
+        {
+            let row = self.at.view.person(filed.request.person_uid).map_err(Stop::View)?.unwrap_or_default();
+            return Ok(
+                applied.is_some_and(|it| !it.written.changed) && !stay::is_recorded(&row.facts, change)
+            );
+        }
         if matches!(filed.request.kind(), Kind::ProtectedMove | Kind::Stay) {
             let dates = move_of(write)
                 .and_then(|(_, change)| change.since)

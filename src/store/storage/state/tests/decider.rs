@@ -253,7 +253,7 @@ fn marries(uid: u64) -> Op {
     Op::Write(Write { write: Some(write::Write::Event(event.into())) })
 }
 
-/// From [`HIGHEST`] on, all nodes store what the leader decided, whichever build the leader runs.
+/// From cluster version 2 on, all nodes store what the leader decided, whichever build the leader runs.
 #[test]
 fn builds_with_different_rules_have_equal_states() {
     let mut last_replies = Vec::new();

@@ -1,5 +1,6 @@
 //! Tests of the confirmations and approvals that depend on recorded facts.
 
+use dancu_proto::registry::FactKind;
 use dancu_proto::registry::person_key::Key;
 
 use super::*;
@@ -30,12 +31,16 @@ fn unconfirmed_residence_replaces_nothing_and_is_confirmed_alone() {
 }
 
 #[test]
-fn approval_of_a_stay_keeps_a_later_correction() {
-    let (mut r, stay) = (registry(), |until| timelines::stays(3, "Số 7", "2024-06-01", until));
-    r.send(CLERK, stay("2025")).unwrap();
-    r.send(NEIGHBOR, stay("2024-08")).unwrap();
-    let (id, corrected) = (r.requests().remove(0).id, r.persons[&3].clone());
-    assert_eq!((r.step(NEIGHBOR, &id, Action::Approve), &r.persons[&3]), (Ok(State::Applied), &corrected));
+fn stay_that_was_corrected_or_annulled_cannot_be_approved() {
+    let stay = |until| timelines::stays(3, "Số 7", "2024-06-01", until);
+    for later in [stay("2024-08"), timelines::annuls(3, FactKind::TemporaryResidence, 0)] {
+        let mut r = registry();
+        r.send(CLERK, stay("2025")).unwrap();
+        assert!(applied(&life_events::run(&mut r, later)).2);
+        let (id, changed) = (r.requests().remove(0).id, r.persons[&3].clone());
+        assert_eq!(r.step(NEIGHBOR, &id, Action::Approve), Err(ErrorReason::ChangeRequestState));
+        assert_eq!((r.step(NEIGHBOR, &id, Action::Reject), &r.persons[&3]), (Ok(State::Rejected), &changed));
+    }
 }
 
 #[test]
