@@ -136,6 +136,15 @@ impl Ending {
             // The recorded divorce must end a second marriage of the couple, which has not arrived yet.
             people.doubts.push((Doubt::EventDate, of_date));
         }
+        // A death before the divorce would leave the divorce without effect.
+        let is_overtaken = |end: &&FactEnd| {
+            (cause, end.cause(), &end.annulled) == (EndCause::SpouseDeath, EndCause::Divorce, &None)
+                && end.on.is_some_and(|day| date::surely_before(&on, &day))
+        };
+        if let Some(divorce) = all[position].ends.iter().find(is_overtaken) {
+            act::may_correct(people, divorce.recorded.as_ref())?;
+            people.doubts.push((Doubt::EventDate, of_date));
+        }
         if ending.is_after_end(people, one, &all)? {
             return conflict(of_date, api::DIVORCE_AFTER_END);
         }

@@ -6,7 +6,7 @@ use std::cmp::Ordering;
 use dancu_messages::api;
 use dancu_proto::registry::{
     Doubt, EndCause, ErrorReason, Fact, FactEnd, FactKind, Gender, MaritalStatus, Marriage, PartialDate,
-    Person, PersonField, RelatedPerson, RelationKind,
+    Person, PersonField, RelatedPerson, RelationKind, WriteKind,
 };
 
 use crate::command::rules::act::{self, Act, Likeness};
@@ -171,6 +171,13 @@ fn redate<V: View>(people: &mut Drafts<'_, V>, side: &Side, position: usize, on:
         document.is_some_and(|new| people.get(side.uid).provenance.iter().all(|it| it.document != *new));
     if is_new_document {
         people.must_change(side.uid);
+        // The first document identifies the act from now on.
+        people.change_facts(side.uid, |all, source| {
+            let fact = &mut all[position];
+            if [&fact.recorded, &fact.corrected].into_iter().flatten().all(|it| it.document.is_empty()) {
+                fact.corrected = Some(source.clone());
+            }
+        });
     }
     // Only a reader of whole records may see the sources.
     let reports_document =
@@ -277,7 +284,7 @@ fn end_previous<V: View>(
             // A marriage that an import has dated is not replaced by a certificate of a later year.
             let is_later =
                 all[position].since.is_some_and(|since| since.year < on.year) && act::has_document(people);
-            implied_end(people, side, &all[position], end.is_none())?
+            implied_end(people, (side, &on), &all[position], end.is_none())?
                 .filter(|(cause, _)| !is_later || *cause != EndCause::Replaced)
         }
         Some(_) => None,
@@ -286,8 +293,11 @@ fn end_previous<V: View>(
         (Some((_, Some(died))), _) if surely_before(&on, &died) => {
             return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_OVERLAPS);
         }
-        (Some((cause, on)), _) => {
-            people.change_facts(side.uid, |all, source| facts::end(&mut all[position], cause, on, source));
+        (Some((cause, ended)), _) => {
+            if cause == EndCause::Replaced {
+                check_replacement(people, &all[position], &on)?;
+            }
+            people.change_facts(side.uid, |all, source| facts::end(&mut all[position], cause, ended, source));
         }
         (None, None) => {
             return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_HAS_SPOUSE);
@@ -305,11 +315,24 @@ fn end_previous<V: View>(
     Ok(())
 }
 
+/// Checks a marriage that takes the place of one without a link, which corrects it. The spouse may only be a namesake.
+fn check_replacement<V: View>(people: &mut Drafts<'_, V>, held: &Fact, on: &PartialDate) -> Step<V> {
+    if facts::write_of(held) == WriteKind::Marriage {
+        act::may_correct(people, held.recorded.as_ref())?;
+    }
+    if let Some(since) = held.since.filter(|since| date::compare(since, on).0.is_ne() && people.may_warn(&[]))
+    {
+        people.doubts.push((Doubt::MarriageRecorded, ON));
+        people.blocking.extend((since.year != on.year).then_some(Doubt::MarriageRecorded));
+    }
+    Ok(())
+}
+
 /// The end that a new marriage implies for a previous one without a link: the new one replaces it if it is to the same person or to
 /// nobody named, and a spouse who is registered as dead has ended it.
 fn implied_end<V: View>(
     people: &mut Drafts<'_, V>,
-    side: &Side,
+    (side, on): (&Side, &PartialDate),
     previous: &Fact,
     is_open: bool,
 ) -> Step<V, Option<(EndCause, Option<PartialDate>)>> {
@@ -325,6 +348,9 @@ fn implied_end<V: View>(
         if may_know && !other.is_some_and(|other| spouse::confirms_marriage(before(other), before(side.uid)))
         {
             people.doubts.push((Doubt::MarriedAlready, side.field));
+            // A record that said "married" before the wedding meant another marriage.
+            let is_another = !surely_before(on, &facts::known_from(previous));
+            people.blocking.extend(is_another.then_some(Doubt::MarriedAlready));
         }
         return Ok(Some((EndCause::Replaced, None)));
     };

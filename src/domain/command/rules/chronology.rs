@@ -4,8 +4,8 @@
 //! one: a move without a date counts from the day on which it was recorded.
 
 use dancu_proto::registry::{
-    Doubt, EndCause, Fact, FactEnd, FactKind, FactSource, PartialDate, Person, PersonField, RelationKind,
-    WriteKind,
+    Doubt, EndCause, Fact, FactEnd, FactKind, FactSource, PartialDate, Person, PersonField, RelatedPerson,
+    RelationKind, WriteKind,
 };
 
 use super::age::{marriage_age, younger};
@@ -147,15 +147,64 @@ pub(crate) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Opt
         {
             return Some(Doubt::CorrectedBefore);
         }
-        let is_stated = facts::revision(fact) == 0 && fact.since.is_none();
-        if is_stated
-            && divorce.is_some_and(|end| is_outdated(fact, end.on))
+        if divorce.is_some_and(|end| observation_of(&all, fact).is_some_and(|it| is_outdated(it, end.on)))
             && people.may_warn(&[PersonField::MaritalStatus])
         {
             return Some(Doubt::OlderThanRecord);
         }
     }
     replaces_newer_value(people, &all).then_some(Doubt::OlderThanRecord)
+}
+
+/// The undated marriage that a marriage is, or has replaced.
+fn observation_of<'a>(all: &'a [Fact], marriage: &'a Fact) -> Option<&'a Fact> {
+    let is_by_it = |end: &FactEnd| end.cause() == EndCause::Replaced && end.recorded == marriage.recorded;
+    let replaced = all.iter().find(|it| it.kind == marriage.kind && it.ends.iter().any(is_by_it));
+    replaced.or(Some(marriage).filter(|it| facts::revision(it) == 0)).filter(|it| it.since.is_none())
+}
+
+/// Like [`stale_event`], for an update that restores an annulled value, or one that a correction has replaced. It is only for a writer
+/// who may read the past.
+pub(crate) fn stale_update<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Option<Doubt> {
+    use WriteKind::{AnnulDeath, AnnulFact, AnnulMarriage, Patch, Update};
+    let (stored, licence) = (&draft.row.as_ref()?.facts, people.stamp.origin.licence);
+    let is_annulled = |it: &Fact| {
+        it.annulled.as_ref().is_some_and(|by| matches!(by.write(), AnnulDeath | AnnulFact | AnnulMarriage))
+    };
+    let is_corrected = |it: &Fact| it.undo.as_ref().is_some_and(|undo| !undo.superseded.is_empty());
+    if !matches!(people.kind, Patch | Update)
+        || !stored.iter().any(|it| is_annulled(it) || is_corrected(it))
+        || !people.may_warn(&[])
+        || !licence.reads_history()
+        || licence.may_read_whole().is_err()
+    {
+        return None;
+    }
+    let source = Some(people.fact_source());
+    people.facts(draft.after.uid).iter().find_map(|new| {
+        let mut alike = stored.iter().filter(|old| old.kind == new.kind);
+        if new.recorded == source {
+            return alike.any(|old| is_annulled(old) && restates(new, old)).then_some(Doubt::AnnulledBefore);
+        }
+        let old = alike.find(|old| old.number == new.number && new.corrected == source)?;
+        let digest = facts::digest(new);
+        (digest != facts::digest(old) && old.undo.as_ref()?.superseded.contains(&digest))
+            .then_some(Doubt::CorrectedBefore)
+    })
+}
+
+/// Whether a fact that an update states says nothing that another fact of its kind does not.
+fn restates(new: &Fact, old: &Fact) -> bool {
+    let is_same_relative = |new: &RelatedPerson| {
+        old.relative.as_ref().is_some_and(|old| {
+            old.kind == new.kind
+                && (old.name == new.name || (is_link(old) && old.kind() == RelationKind::Spouse))
+        })
+    };
+    new.since.is_none_or(|since| old.since == Some(since))
+        && new.relative.as_ref().is_none_or(is_same_relative)
+        && facts::homes::share_address(new, old)
+        && (&new.nationalities, new.marital_status) == (&old.nationalities, old.marital_status)
 }
 
 /// Whether the record still had an undated value more than a year after an event.

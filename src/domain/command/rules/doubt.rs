@@ -57,6 +57,8 @@ const MAX_FATHER_AGE: u32 = 80;
 struct Warnings {
     confirmed: Vec<Doubt>,
     interactive: bool,
+    /// See `Drafts::blocking`.
+    blocking: Vec<Doubt>,
     doubts: BTreeSet<Doubt>,
     /// The warnings that do not block the write.
     unusual: BTreeSet<Doubt>,
@@ -70,7 +72,7 @@ impl Warnings {
         if self.confirmed.contains(&doubt) {
             return;
         }
-        if is_unusual(doubt) && !self.interactive {
+        if is_unusual(doubt) && !self.interactive && !self.blocking.contains(&doubt) {
             self.unusual.insert(doubt);
             return;
         }
@@ -125,7 +127,8 @@ pub(crate) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
         return Ok(Vec::new());
     }
     let (confirmed, interactive) = (context.confirmed().collect(), context.interactive);
-    let mut raised = Warnings { confirmed, interactive, ..Warnings::default() };
+    let mut raised =
+        Warnings { confirmed, interactive, blocking: people.blocking.clone(), ..Warnings::default() };
     people.doubts.iter().for_each(|(doubt, field)| raised.raise(*doubt, field));
     // An annulment restores links that existed before.
     let drafts = people.drafts().values().filter(|_| people.annuls.is_none());
@@ -152,7 +155,9 @@ pub(crate) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
         if chronology::is_broken(people, draft)? {
             raised.raise(Doubt::EventDate, &draft.path);
         }
-        chronology::stale_event(people, draft).into_iter().for_each(|doubt| raised.raise(doubt, &draft.path));
+        let stale =
+            chronology::stale_event(people, draft).or_else(|| chronology::stale_update(people, draft));
+        stale.into_iter().for_each(|doubt| raised.raise(doubt, &draft.path));
         if has_unlikely_parent(people, draft)? {
             raised.raise(Doubt::ParentAge, &draft.path);
         }

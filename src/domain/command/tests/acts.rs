@@ -8,8 +8,8 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
     Adoption, AnnulFact, AnnulMerge, Attribute, Correction, CredentialStatus, CredentialType, Doubt,
-    ErrorReason, Event, FactKind, Gender, HouseholdRole, MaritalStatus, Move, Mover, Person, ResidenceKind,
-    SpouseDeath, Verdict, change_credential,
+    ErrorReason, Event, FactKind, Gender, HouseholdRole, MaritalStatus, Move, Mover, Person, RelatedPerson,
+    RelationKind, ResidenceKind, SpouseDeath, Verdict, change_credential,
 };
 use dancu_testkit::fixtures::context;
 
@@ -440,4 +440,74 @@ fn merge_does_not_silently_replace_the_values_of_the_survivor() {
     assert!(doubts(&mut r, context(), merge(1, 3)).contains(&Doubt::OlderThanRecord));
     applied(&run_confirmed(&mut r, merge(1, 3)));
     assert_eq!(record(&r, 1).permanent_residence, at("00070", "Số 2"));
+}
+
+/// Makes a write without an officer at hand, and returns the warnings that block it.
+fn blocked_by(r: &mut Register, write: Kind) -> Vec<Doubt> {
+    run(r, write).rejection().map(|why| why.doubts().collect()).unwrap_or_default()
+}
+
+#[test]
+fn list_cannot_restore_what_was_annulled_or_corrected() {
+    let father =
+        RelatedPerson { kind: RelationKind::Father.into(), name: "Lê Cha".into(), ..Default::default() };
+    let states_father = || {
+        let row = Person { relations: vec![father.clone()], ..Person::default() };
+        patch(Key::PersonUid(1), &["relations"], row, 0).write.unwrap()
+    };
+    let annuls_first = |kind| {
+        edited(annuls(1, kind, 0), |it| {
+            if let Some(Life::AnnulFact(it)) = &mut it.event {
+                it.number = 1;
+            }
+        })
+    };
+    let death = |on| documented(dies(1, on), "KT");
+    for (path, mistake, undo, expected) in [
+        ("physical_status", death("2020"), annuls(1, FactKind::Death, 0), Doubt::AnnulledBefore),
+        ("physical_status", death("2020"), death("2021"), Doubt::CorrectedBefore),
+        ("marital_status", marries(1, 2, "2020"), annuls(1, FactKind::Marriage, 0), Doubt::AnnulledBefore),
+        ("relations", states_father(), annuls_first(FactKind::Parentage), Doubt::AnnulledBefore),
+        (
+            "permanent_residence",
+            moves(1, "Số 2", "2020"),
+            annuls(1, FactKind::PermanentResidence, 0),
+            Doubt::AnnulledBefore,
+        ),
+    ] {
+        let mut r = after([mistake]);
+        let outdated = patch(Key::PersonUid(1), &[path], record(&r, 1), 0).write.unwrap();
+        applied(&run_confirmed(&mut r, undo));
+        assert_eq!(blocked_by(&mut r, outdated), [expected], "{path}");
+        assert!(applied(&run(&mut r, lists(1, "Số 3"))).2, "{path}");
+    }
+}
+
+#[test]
+fn wedding_does_not_silently_replace_an_earlier_marriage() {
+    for (on, expected) in [("2015-02-01", NONE), ("2015-03-01", NONE), ("2024", &[Doubt::MarriageRecorded])] {
+        let mut r = after([marries_unregistered(1, "Lê Ba", "2015-02-01")]);
+        assert_eq!(blocked_by(&mut r, marries(1, 2, on)), expected, "{on}");
+    }
+    let imported = || {
+        let man =
+            Person { marital_status: MaritalStatus::Married.into(), ..citizen("An", Gender::Male, "1960") };
+        register([man, citizen("Ba", Gender::Female, "1962")])
+    };
+    assert_eq!(blocked_by(&mut imported(), marries(1, 2, "2026-06-15")), [Doubt::MarriedAlready]);
+    let mut r = imported();
+    assert_eq!(blocked_by(&mut r, marries(1, 2, "2010")), NONE);
+    assert_eq!(doubts(&mut r.clone(), context(), divorces(1, 2, "2026-01")), NONE);
+    assert_eq!(doubts(&mut r, context(), divorces(1, 2, "2013")), [Doubt::OlderThanRecord]);
+}
+
+#[test]
+fn document_that_is_added_to_a_marriage_identifies_it() {
+    let with_document = |on| documented(marries(1, 2, on), "KH");
+    let mut r = after([marries(1, 2, "2015-02-01"), with_document("2015-02-01")]);
+    applied(&run(&mut r, with_document("2015-01-02")));
+    for uid in [1, 2] {
+        let marriages = facts_of(&r, uid).into_iter().filter(|it| it.kind() == FactKind::Marriage);
+        assert_eq!(marriages.map(|it| it.since).collect::<Vec<_>>(), [Some(date("2015-01-02"))]);
+    }
 }

@@ -54,6 +54,8 @@ pub(crate) struct Drafts<'a, V: View> {
     pub(crate) annuls: Option<Annulment>,
     /// The plausibility warnings that the operation itself raised, each with its request field. See `rules::doubt`.
     pub(crate) doubts: Vec<(Doubt, &'static str)>,
+    /// Those among them that block this write, although they are merely unusual in other cases.
+    pub(crate) blocking: Vec<Doubt>,
     /// People who get a new version even when their record does not change.
     pub(crate) force_version: BTreeSet<u64>,
     /// The personal id that the write generated, for the reply.
@@ -118,6 +120,7 @@ impl<'a, V: View> Drafts<'a, V> {
             sees_warnings: false,
             annuls: None,
             doubts: Vec::new(),
+            blocking: Vec::new(),
             force_version: BTreeSet::new(),
             new_personal_id,
             drafts: BTreeMap::new(),

@@ -63,7 +63,7 @@ fn registry() -> Register {
         AccessPolicy {
             roles: vec!["clerk".into(), "chief".into()],
             require_approval: [Death, Correction, Merge, Annulment].map(i32::from).into(),
-            ..policy("commune", &[Review, Update, Patch, Death, Correction, Merge, Move, Adoption])
+            ..policy("commune", &[Review, Update, Patch, Death, Correction, Merge, Move, Adoption, Marriage])
         },
         AccessPolicy { roles: vec!["chief".into()], ..policy("chief", &[Approve]) },
         AccessPolicy { roles: vec!["medic".into()], ..policy("medic", &[Death]) },

@@ -1,9 +1,13 @@
 //! Tests of the confirmations and approvals that depend on recorded facts.
 
-use dancu_proto::registry::FactKind;
+use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{Divorce, FactKind, SpouseDeath};
 
 use super::*;
+use crate::command::annul::tests::run_confirmed;
+use crate::command::tests::marriages::marries_unregistered;
+use crate::command::tests::warnings::date;
 use crate::command::tests::{patch, record};
 
 #[test]
@@ -67,6 +71,31 @@ fn correction_of_another_agencys_act_needs_approval() {
         assert_eq!(r.send(CLERK, write.clone()), Err(ErrorReason::ApprovalRequired));
         let id = r.propose(CLERK, write).unwrap().id;
         assert_eq!(r.step(CHIEF, &id, Action::Approve), Ok(State::Applied));
+    }
+}
+
+#[test]
+fn new_act_that_voids_another_agencys_act_needs_approval() {
+    let moves = || timelines::documented(timelines::settles(1, "Số 2", "2015-01-01"), "CT");
+    let widowed = life_events::event(Life::SpouseDeath(SpouseDeath {
+        person: life_events::key(1),
+        on: Some(date("2018")),
+    }));
+    let divorces = life_events::event(Life::Divorce(Divorce {
+        one: life_events::key(1),
+        other: None,
+        on: Some(date("2021")),
+    }));
+    for (theirs, own) in [
+        (vec![moves()], timelines::settles(1, "Số 3", "2015-01-01")),
+        (vec![moves()], timelines::deregisters(1, "2015-01-01")),
+        (vec![marries_unregistered(1, "Mai", "2015"), divorces], widowed),
+    ] {
+        let mut r = registry();
+        for write in theirs {
+            applied(&run_confirmed(&mut r, write));
+        }
+        assert_eq!(r.send(CLERK, own), Err(ErrorReason::ApprovalRequired));
     }
 }
 
