@@ -15,6 +15,7 @@ const OF_MARRIAGE: &[Doubt] = &[
     Doubt::MarriedAlready,
     Doubt::EarlierMarriage,
     Doubt::MarriageRecorded,
+    Doubt::ActCorrected,
     Doubt::UnendedMarriage,
     Doubt::EventDate,
     Doubt::AnnulledBefore,

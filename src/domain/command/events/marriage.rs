@@ -195,6 +195,9 @@ fn redate<V: View>(people: &mut Drafts<'_, V>, side: &Side, position: usize, on:
         people.doubts.push((Doubt::MarriageRecorded, ON));
     }
     if !is_link(&side.spouse) {
+        if all[position].relative.as_ref() != Some(&side.spouse) {
+            Act::Correction(position).notice(people, "marriage.unregistered");
+        }
         people.change_facts(side.uid, |all, source| {
             facts::correct(&mut all[position], source, |it| it.relative = Some(side.spouse.clone()));
         });

@@ -22,7 +22,6 @@ use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Address, Deregistration, Doubt, ErrorReason, Fact, FactKind, HouseholdRole, Move, Person, ResidenceKind,
-    WriteKind,
 };
 
 use super::death::warn_if_head_leaves;
@@ -74,6 +73,13 @@ pub(crate) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
     let mut present = Vec::new();
     for (uid, role) in movers {
         let before = people.get(uid).clone();
+        // Hosting a stay gives access to a person, but no say in where else they live.
+        let is_elsewhere = |home: &Option<Address>| {
+            home.as_ref().is_some_and(|home| !people.stamp.origin.licence.covers_address(home))
+        };
+        if is_elsewhere(&before.permanent_residence) && is_elsewhere(&change.to) {
+            return Stop::rejected(ErrorReason::EventConflict, "move.to", api::MOVE_ELSEWHERE);
+        }
         if record_home(people, change, &before, role)? && !before.is_dead() {
             present.push((before, role));
         } else if people.get(uid).permanent_residence != before.permanent_residence {
@@ -130,7 +136,7 @@ fn record_home<V: View>(
     if act.held().is_none() && !people.had_access(uid) && (next.is_some() || person.is_dead()) {
         return Stop::rejected(ErrorReason::EventConflict, SINCE, api::MOVE_BEFORE_LATEST);
     }
-    let act = check_displacement(people, uid, act, &all, &new)?;
+    let act = act::check_displacement(people, uid, act, &all, &new)?;
     if let Some(held) = act.held() {
         new.since = change.since.or(all[held].since);
     }
@@ -149,29 +155,6 @@ fn record_home<V: View>(
     // A repeat must not restore a household that a later list has changed.
     let is_repeat = matches!(act, Act::Repeat(_));
     Ok(facts::valid(&all, HOME).all(|(at, it)| at <= position || (it.since.is_none() && !is_repeat)))
-}
-
-/// Checks a new act that is backdated to the day of a recorded one. That one then holds on no day, as if it were annulled.
-fn check_displacement<V: View>(
-    people: &Drafts<'_, V>,
-    uid: u64,
-    act: Act,
-    all: &[Fact],
-    new: &Fact,
-) -> Step<V, Act> {
-    let today = day_in_viet_nam(people.stamp.counters.time_ms);
-    let is_displaced = |held: &Fact| {
-        held.since == new.since
-            && new.since.is_some_and(|since| surely_before(&since, &today))
-            && matches!(facts::write_of(held), WriteKind::Move | WriteKind::Deregistration)
-    };
-    let Some((position, held)) =
-        facts::valid(all, HOME).rfind(|(_, it)| act.held().is_none() && is_displaced(it))
-    else {
-        return Ok(act);
-    };
-    act::may_correct(people, held.recorded.as_ref())?;
-    Ok(if people.had_access(uid) { Act::New { similar: Some(position) } } else { act })
 }
 
 /// Compares a dated move with the residence at a position.
@@ -238,7 +221,7 @@ pub(crate) fn deregister<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Der
         })
     })?;
     let [previous, next] = facts::neighbors(&all, &new);
-    let act = check_displacement(people, uid, act, &all, &new)?;
+    let act = act::check_displacement(people, uid, act, &all, &new)?;
     let previous = previous.map(|previous| &all[previous]);
     if next.is_some() && next != act.held() {
         note_earlier_fact(people, uid, ON);

@@ -8,7 +8,7 @@ use dancu_proto::registry::{
     TemporaryResidence,
 };
 
-use crate::command::rules::act::{self, Likeness};
+use crate::command::rules::act::{self, Act, Likeness};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, View};
 use crate::consistency::{is_one_home, is_within_term, overlap};
@@ -111,13 +111,9 @@ fn add<V: View>(
             || (new.since.is_some() && !is_another_period(&registered(&all[*at]), &new))
     });
     let old = held.map(|at| registered(&all[at]));
-    // Both dates differ in a renewal, but so they do if a document narrows its own period.
-    let is_renewal = people.corrects == 0
-        && old.as_ref().is_some_and(|old| {
-            is_same_stay(old, &new)
-                && is_another_period(old, &new)
-                && (!act::has_document(people) || joined(old, new.clone(), &today) != *old)
-        });
+    let meant = if let Act::New { similar } = act { similar } else { held };
+    let is_documented = meant.is_some_and(|at| act::is_documented_in(people, &all[at]));
+    let is_renewal = people.corrects == 0 && old.as_ref().is_some_and(|old| renews(people, old, &new));
     let renewed =
         likeness.iter().rposition(|it| *it == Some(Likeness::Adjoining)).map(|at| registered(&all[at]));
     let later = |from: PartialDate, day: PartialDate| if surely_before(&from, &day) { day } else { from };
@@ -136,9 +132,14 @@ fn add<V: View>(
     };
     // Another document that adds no day may have been meant to shorten the stay.
     let is_surprising = match &old {
-        Some(old) => !is_same_stay(old, &stay),
-        None => renewed.is_some_and(|it| joined(&it, stay.clone(), &today) == it),
+        Some(old) => {
+            !is_same_stay(old, &stay) || (is_documented && (is_renewal || is_another_period(old, &stay)))
+        }
+        None => is_documented || renewed.is_some_and(|it| joined(&it, stay.clone(), &today) == it),
     };
+    if !is_unconfirmed {
+        check_loss(people, uid, (act, &all), &stay)?;
+    }
     if had_access && is_surprising {
         act.notice(people, "move.until");
     }
@@ -161,6 +162,31 @@ fn add<V: View>(
         }
     });
     Ok(())
+}
+
+/// Whether a stay renews a recorded one, and does not correct it. Both dates differ in a renewal, but so they do if a document
+/// narrows its own period, or moves it back.
+fn renews<V: View>(people: &Drafts<'_, V>, old: &TemporaryResidence, new: &TemporaryResidence) -> bool {
+    let today = day_of(people.stamp.counters.time_ms);
+    let begins_earlier = new.since.zip(old.since).is_some_and(|(new, old)| surely_before(&new, &old));
+    is_same_stay(old, new)
+        && is_another_period(old, new)
+        && (!act::has_document(people) || (!begins_earlier && joined(old, new.clone(), &today) != *old))
+}
+
+/// Checks a stay that takes days from a recorded one, which it corrects or displaces from its first day.
+fn check_loss<V: View>(
+    people: &Drafts<'_, V>,
+    uid: u64,
+    (act, all): (Act, &[Fact]),
+    stay: &TemporaryResidence,
+) -> Step<V> {
+    let Some(held) = act.held().map(|at| &all[at]) else {
+        return act::check_displacement(people, uid, act, all, &facts::new(STAY, stay.since)).map(drop);
+    };
+    let (old, today) = (registered(held), day_of(people.stamp.counters.time_ms));
+    let keeps_days = is_same_stay(&old, stay) && joined(&old, stay.clone(), &today) == *stay;
+    if keeps_days { Ok(()) } else { act::may_correct(people, held.recorded.as_ref()) }
 }
 
 /// Compares a new stay with a recorded one; `None` if that no longer covers any day.

@@ -89,6 +89,10 @@ fn add<V: View>(
             && fact.address.is_none()
             && previous.zip(ended).is_some_and(|(own, ended)| !homes::share_address(own, ended))
         {
+            let is_present = facts::last(theirs, fact.kind()) == Some(position);
+            if is_present && people.may_warn(&[PersonField::PermanentResidence]) {
+                people.doubts.push((Doubt::ValuesDropped, DUPLICATE));
+            }
             continue;
         }
         if let Some(home) = previous.filter(|it| {

@@ -12,10 +12,11 @@
 //! parties to an act have the revision that recorded it, also after a merge.
 
 use dancu_messages::api;
-use dancu_proto::registry::{Doubt, ErrorReason, Fact, FactKind, FactSource};
+use dancu_proto::registry::{Doubt, ErrorReason, Fact, FactKind, FactSource, WriteKind};
 
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
+use crate::date::{day_in_viet_nam, surely_before};
 use crate::{facts, text};
 
 /// How an event compares with a fact that it could be about.
@@ -89,7 +90,7 @@ pub(crate) fn identify<V: View>(
         (_, &[(position, _)], None) => Act::New { similar: Some(position) },
         (.., similar) => Act::New { similar },
     };
-    // Shortening or renewing a stay is routine.
+    // A renewal of a stay undoes nothing, so `events::stay` checks those corrections itself.
     if let Act::Correction(position) = act
         && kind != FactKind::TemporaryResidence
     {
@@ -106,6 +107,31 @@ pub(crate) fn may_correct<V: View>(people: &Drafts<'_, V>, recorded: Option<&Fac
         return Ok(());
     }
     Stop::rejected(ErrorReason::ApprovalRequired, "", api::WRITE_NEEDS_APPROVAL)
+}
+
+/// Checks a new residence or deregistration that is backdated to the first day of a recorded one. That one then holds on no day, as
+/// if it were annulled.
+pub(crate) fn check_displacement<V: View>(
+    people: &Drafts<'_, V>,
+    uid: u64,
+    act: Act,
+    all: &[Fact],
+    new: &Fact,
+) -> Step<V, Act> {
+    let today = day_in_viet_nam(people.stamp.counters.time_ms);
+    let is_backdated = act.held().is_none() && new.since.is_some_and(|since| surely_before(&since, &today));
+    let is_displaced = |held: &Fact| {
+        held.since == new.since
+            && matches!(facts::write_of(held), WriteKind::Move | WriteKind::Deregistration)
+            && !facts::stays::is_unconfirmed(held)
+    };
+    let Some((position, held)) =
+        facts::valid(all, new.kind()).rfind(|(_, it)| is_backdated && is_displaced(it))
+    else {
+        return Ok(act);
+    };
+    may_correct(people, held.recorded.as_ref())?;
+    Ok(if people.had_access(uid) { Act::New { similar: Some(position) } } else { act })
 }
 
 pub(crate) fn has_document<V: View>(people: &Drafts<'_, V>) -> bool {

@@ -511,3 +511,27 @@ fn document_that_is_added_to_a_marriage_identifies_it() {
         assert_eq!(marriages.map(|it| it.since).collect::<Vec<_>>(), [Some(date("2015-01-02"))]);
     }
 }
+
+#[test]
+fn stay_with_the_document_of_a_recorded_one_is_noticed() {
+    let stay = |since, until| documented(stays(1, "Số 2", since, until), "CT");
+    for (since, until, expected, matches) in [
+        ("2022-03", "2022-09", Doubt::SimilarAct, [false, true]),
+        ("2020-01", "2020-05", Doubt::ActCorrected, [true, false]),
+        ("2020-08", "2021-02", Doubt::ActCorrected, [false, true]),
+    ] {
+        let mut r = after([stay("2020-03", "2020-09")]);
+        assert_eq!(doubts(&mut r, context(), stay(since, until)), [expected], "{since}");
+        applied(&run(&mut r, stay(since, until)));
+        let found = ["2020-02-15", "2020-06-15"].map(|day| verdict(&r, 1, stays_at("Số 2"), day) == Match);
+        assert_eq!(found, matches, "{since}");
+    }
+}
+
+#[test]
+fn corrected_spouse_and_dropped_deregistration_are_noticed() {
+    let wedding = |name| documented(marries_unregistered(1, name, "2015-02-01"), "KH");
+    assert_eq!(doubts(&mut after([wedding("Anna")]), context(), wedding("Kim")), [Doubt::ActCorrected]);
+    let mut r = after([moves(1, "Số 2", "2000"), deregisters(3, "2020")]);
+    assert!(doubts(&mut r, context(), merge(1, 3)).contains(&Doubt::ValuesDropped));
+}

@@ -153,3 +153,4 @@ adoption-before-parent = the child got the present parent after this date. Annul
 stays-need-cluster-version = more than eight temporary residences need cluster version 6; see `dancu cluster upgrade`
 household-elsewhere = this residence file belongs to a household outside the agency's area
 deregistration-elsewhere = the permanent residence is outside the agency's area
+move-elsewhere = the person's permanent residence and the new one are both outside the agency's area; the agency of either place can record this move

@@ -153,3 +153,4 @@ adoption-before-parent = cha hoặc mẹ hiện tại được ghi nhận sau ng
 stays-need-cluster-version = quá tám lần tạm trú thì cần phiên bản cụm 6; xem `dancu cluster upgrade`
 household-elsewhere = số hồ sơ cư trú này thuộc về một hộ ở ngoài địa bàn của cơ quan
 deregistration-elsewhere = nơi thường trú ở ngoài địa bàn của cơ quan
+move-elsewhere = nơi thường trú hiện tại và nơi mới đều nằm ngoài địa bàn của cơ quan; cơ quan ở một trong hai nơi đó có thể ghi việc chuyển này

@@ -77,6 +77,7 @@ fn correction_of_another_agencys_act_needs_approval() {
 #[test]
 fn new_act_that_voids_another_agencys_act_needs_approval() {
     let moves = || timelines::documented(timelines::settles(1, "Số 2", "2015-01-01"), "CT");
+    let stay = |detail, until| timelines::stays(1, detail, "2015-01-01", until);
     let widowed = life_events::event(Life::SpouseDeath(SpouseDeath {
         person: life_events::key(1),
         on: Some(date("2018")),
@@ -89,6 +90,8 @@ fn new_act_that_voids_another_agencys_act_needs_approval() {
     for (theirs, own) in [
         (vec![moves()], timelines::settles(1, "Số 3", "2015-01-01")),
         (vec![moves()], timelines::deregisters(1, "2015-01-01")),
+        (vec![stay("Số 2", "2016")], stay("Số 2", "2015-03")),
+        (vec![stay("Số 2", "2016")], stay("Số 3", "2015-03")),
         (vec![marries_unregistered(1, "Mai", "2015"), divorces], widowed),
     ] {
         let mut r = registry();
@@ -97,6 +100,9 @@ fn new_act_that_voids_another_agencys_act_needs_approval() {
         }
         assert_eq!(r.send(CLERK, own), Err(ErrorReason::ApprovalRequired));
     }
+    let mut r = registry();
+    applied(&run_confirmed(&mut r, stay("Số 2", "2016")));
+    assert!(r.send(CLERK, stay("Số 2", "2017")).is_ok(), "an extension takes no day away");
 }
 
 #[test]
@@ -127,4 +133,9 @@ fn host_commune_gets_only_the_days_that_were_confirmed() {
     let stays = record(&r, 3).temporary_residences;
     assert_eq!(stays.iter().map(|it| it.since.unwrap().year).collect::<Vec<_>>(), [2026]);
     assert_eq!(r.send(CLERK, timelines::deregisters(3, "2026")), Err(ErrorReason::EventConflict));
+    let settles = |commune| moves(3, ResidenceKind::Permanent, commune, "");
+    assert_eq!(
+        ["00008", HERE].map(|it| r.send(CLERK, settles(it)).err()),
+        [Some(ErrorReason::EventConflict), None]
+    );
 }
