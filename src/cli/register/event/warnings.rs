@@ -39,6 +39,16 @@ const OF_MOVE: &[Doubt] = &[
     Doubt::FormerAddress,
     Doubt::CorrectedBefore,
 ];
+const OF_DEREGISTRATION: &[Doubt] = &[
+    Doubt::HeadLeaves,
+    Doubt::EarlierFact,
+    Doubt::OlderThanRecord,
+    Doubt::AnnulledBefore,
+    Doubt::EventDate,
+    Doubt::SimilarAct,
+    Doubt::ActCorrected,
+    Doubt::CorrectedBefore,
+];
 
 /// The warnings of a kind of event. Kinds that are not listed raise none.
 fn raised_by(kind: &str) -> &'static [Doubt] {
@@ -100,16 +110,7 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::CorrectedBefore,
             D::EventDate,
         ],
-        "deregister" => &[
-            D::SimilarAct,
-            D::ActCorrected,
-            D::CorrectedBefore,
-            D::HeadLeaves,
-            D::EarlierFact,
-            D::OlderThanRecord,
-            D::AnnulledBefore,
-            D::EventDate,
-        ],
+        "deregister" => OF_DEREGISTRATION,
         "annul-death" | "annul-divorce" => &[D::LaterMarriage],
         "annul-move" => &[D::LaterChanges, D::HeadLeaves],
         "annul-fact" => &[D::LaterMarriage, D::LaterChanges, D::HeadLeaves],
