@@ -116,13 +116,7 @@ fn add<V: View>(
     let is_renewal = people.corrects == 0 && old.as_ref().is_some_and(|old| renews(people, old, &new));
     let renewed =
         likeness.iter().rposition(|it| *it == Some(Likeness::Adjoining)).map(|at| registered(&all[at]));
-    let later = |from: PartialDate, day: PartialDate| if surely_before(&from, &day) { day } else { from };
-    let begins = new
-        .since
-        .into_iter()
-        .chain(old.as_ref().or(renewed.as_ref()).and_then(|it| it.until))
-        .fold(today, later);
-    if !is_within_term(&begins, new.until.as_ref()) {
+    if exceeds_term(&new, old.as_ref().or(renewed.as_ref()), today) {
         people.doubts.push((Doubt::TemporaryTerm, "move.until"));
     }
     let stay = match &old {
@@ -162,6 +156,17 @@ fn add<V: View>(
         }
     });
     Ok(())
+}
+
+/// Whether a stay lasts longer than the law permits. Its term begins today at the earliest, and after the stay that it continues.
+fn exceeds_term(
+    new: &TemporaryResidence,
+    continued: Option<&TemporaryResidence>,
+    today: PartialDate,
+) -> bool {
+    let later = |from: PartialDate, day: PartialDate| if surely_before(&from, &day) { day } else { from };
+    let begins = new.since.into_iter().chain(continued.and_then(|it| it.until)).fold(today, later);
+    !is_within_term(&begins, new.until.as_ref())
 }
 
 /// Whether a stay renews a recorded one, and does not correct it. Both dates differ in a renewal, but so they do if a document
