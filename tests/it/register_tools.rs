@@ -309,11 +309,12 @@ fn register_tools_tell_no_residence_from_an_unknown_one_and_preview_no_past() {
     here.does(&["event", "deregister", "--id", &left, "--on", "2020", "--reason", "a", "--decision", "b"]);
     here.does(&["person", "patch", "--id", &unknown, r#"{"permanent_residence": null}"#]);
     for (person, verdict) in [(&left, "no_match"), (&unknown, "not_available")] {
-        let shown = there.shows(1, &["verify", "--id", person, "--permanent-residence", "00070@v34"]);
+        let shown = there.shows(1, &["verify", "--id", person, "--residence", "00070@v34"]);
         assert!(shown.contains(verdict), "{shown}");
     }
-    let shown =
-        here.shows(0, &["event", "move", "--id", &left, "--to", "00070@v34", "--since", "2010", "--check"]);
+    let check = ["event", "move", "--id", &left, "--to", "00070@v34", "--since", "2010", "--check"];
+    let (code, shown, err) = run(here.arguments(&check));
+    assert!(code == 0 && shown.contains("would accept"), "{shown}{err}");
     assert!(!shown.contains("Hoa"), "an empty preview would look like no change: {shown}");
     dev.interrupt();
 }
