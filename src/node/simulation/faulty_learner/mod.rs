@@ -19,6 +19,7 @@ use dancu_store::testing::simulated;
 use dancu_testkit::people::{citizen, residence};
 use dancu_testkit::seeds;
 use dancu_ui::readiness;
+use futures::future::try_join_all;
 use parking_lot::Mutex;
 use prost::Message as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -106,6 +107,11 @@ async fn keep_serving(cluster: &Cluster, clients: &[Client]) -> turmoil::Result 
 /// The clients and the operator, while the impostor runs.
 async fn work(cluster: Cluster, impostor: u64) -> turmoil::Result {
     let clients = clients(&cluster);
+    // The impostor soon makes itself unreachable, so only early requests get its status.
+    for _ in 0..5 {
+        try_join_all(clients.iter().map(|client| client.status(false))).await?;
+        sleep(Duration::from_millis(20)).await;
+    }
     keep_serving(&cluster, &clients).await?;
     // A new leader starts replication from scratch.
     clients[0].transfer_leadership(0).await?;
