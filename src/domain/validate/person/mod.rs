@@ -129,7 +129,7 @@ pub fn born_by(birth: Option<&PartialDate>, time_ms: u64) -> Checked {
     not_in_future(birth, time_ms, 0)
 }
 
-/// Like [`born_by`], in a cluster version. From [`VERSION_4`] on, the last valid date is today in Viet Nam.
+/// Like [`born_by`], in a cluster version. From version 4 on, the last valid date is today in Viet Nam.
 pub(crate) fn not_in_future(day: Option<&PartialDate>, time_ms: u64, level: u32) -> Checked {
     let latest = match level {
         0..CHANGES => date::day_of(time_ms.saturating_add(DAY_MS)),

@@ -17,7 +17,7 @@ use crate::credential::is_later;
 use crate::date;
 use crate::level::{HIGHEST, has_current_rules, of_credential_type};
 
-/// Maximum characters in a credential's class before cluster version [`VERSION_4`].
+/// Maximum characters in a credential's class before cluster version 4.
 const SHORT_CLASS_CHARS: usize = 20;
 
 /// Validates a record's credentials, account and provenance.
