@@ -96,9 +96,13 @@ fn recorded<V: View>(people: &mut Drafts<'_, V>, side: &Side, on: &PartialDate) 
         let is_open = facts::end_of(&all, held).is_none_or(|end| {
             end.on.map_or(end.cause == EndCause::Remarriage, |ended| surely_before(on, &ended))
         });
-        // A couple may marry again on the day of their divorce, but gets another certificate.
+        // A couple may marry again on the day of their divorce. Only the certificate tells that from a repeat.
+        let is_of_that_day = !is_open && held.since == Some(*on);
+        if is_same_spouse && is_of_that_day && !act::has_document(people) && people.corrects == 0 {
+            people.doubts.push((Doubt::EndedMarriage, ON));
+        }
         let is_equal = held.since.map_or(is_open, |since| date::compare(&since, on).0.is_eq())
-            && (is_open || (held.since == Some(*on) && !act::has_other_document(people, held)));
+            && (is_open || (is_of_that_day && act::is_documented_in(people, held)));
         likeness[position] = match (is_same_spouse, is_equal, is_open) {
             (true, true, _) => Some(Likeness::Equal),
             (true, _, true) => Some(Likeness::Adjoining),

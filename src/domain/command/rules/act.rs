@@ -157,11 +157,6 @@ pub(crate) fn is_documented_in<V: View>(people: &Drafts<'_, V>, fact: &Fact) -> 
     is_same_document(people, fact.recorded.as_ref()) || is_same_document(people, corrected)
 }
 
-/// Whether the event has a document, and it is not that of a fact.
-pub(crate) fn has_other_document<V: View>(people: &Drafts<'_, V>, fact: &Fact) -> bool {
-    has_document(people) && !is_documented_in(people, fact)
-}
-
 /// Whether the writer recorded a fact.
 pub(crate) fn is_own<V: View>(people: &Drafts<'_, V>, fact: &Fact) -> bool {
     fact.recorded.as_ref().is_some_and(|it| it.agency_id == people.stamp.origin.context.agency_id)

@@ -535,3 +535,13 @@ fn corrected_spouse_and_dropped_deregistration_are_noticed() {
     let mut r = after([moves(1, "Số 2", "2000"), deregisters(3, "2020")]);
     assert!(doubts(&mut r, context(), merge(1, 3)).contains(&Doubt::ValuesDropped));
 }
+
+#[test]
+fn only_its_document_makes_a_marriage_of_one_day_a_repeat() {
+    let (day, wedding) = ("2020-03-04", || marries(1, 2, "2020-03-04"));
+    let mut r = after([documented(wedding(), "KH"), divorces(1, 2, day)]);
+    assert!(!applied(&run(&mut r, documented(wedding(), "KH"))).2);
+    assert_eq!(blocked_by(&mut r, wedding()), [Doubt::EndedMarriage]);
+    applied(&run_confirmed(&mut r, wedding()));
+    assert_eq!(record(&r, 1).marital_status(), MaritalStatus::Married);
+}
