@@ -96,8 +96,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     config.boxed(".dancu.registry.v1.Rejection.localizable");
     // These are rare, and must not enlarge every context, command and reply.
     config.boxed(".dancu.registry.v1.RequestContext.proposal");
-    for variant in ["Command.op.submit_change_request", "Command.op.decide_change_request"] {
-        config.boxed(format!(".dancu.store.v1.{variant}"));
+    for variant in ["submit_change_request", "decide_change_request", "seal_audit_segment"] {
+        config.boxed(format!(".dancu.store.v1.Command.op.{variant}"));
     }
     for variant in ["Reply.reply.change_request", "Reply.reply.checked", "PolicyRow.row.change_request"] {
         config.boxed(format!(".dancu.store.v1.{variant}"));

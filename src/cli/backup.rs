@@ -126,16 +126,7 @@ impl Opener {
     /// # Errors
     /// If the file cannot be read or does not contain a key.
     pub fn key(&self) -> Result<PrivateKey, Failure> {
-        let text = std::fs::read_to_string(&self.key).map_err(|error| match error.kind() {
-            ErrorKind::PermissionDenied => {
-                let error = "only its owner has access. Run this command as root: the files that it creates belong to the owner \
-                             of the data directory";
-                Failure::Input(localize(m::FileUnreadable { path: self.key.display(), error }))
-            }
-            _ => file_failure("read", &self.key, &error),
-        })?;
-        let key = PrivateKey::parse(&text);
-        key.map_err(|error| Failure::Input(format!("{}: {error}", self.key.display())))
+        read_key(&self.key)
     }
 
     /// Finds the archive that the key can decrypt. Of several, it selects that of the running cluster, unless `--cluster` is given.
@@ -153,6 +144,20 @@ impl Opener {
         }
         Source::one(all, Some(&cluster)).map_err(failure)
     }
+}
+
+/// Reads the private key of a backup.
+pub(crate) fn read_key(path: &std::path::Path) -> Result<PrivateKey, Failure> {
+    let text = std::fs::read_to_string(path).map_err(|error| match error.kind() {
+            ErrorKind::PermissionDenied => {
+                let error = "only its owner has access. Run this command as root: the files that it creates belong to the owner \
+                             of the data directory";
+                Failure::Input(localize(m::FileUnreadable { path: path.display(), error }))
+            }
+            _ => file_failure("read", path, &error),
+        })?;
+    let key = PrivateKey::parse(&text);
+    key.map_err(|error| Failure::Input(format!("{}: {error}", path.display())))
 }
 
 /// Maps a backup error to an exit code and a message.

@@ -22,6 +22,7 @@ use serde_json::{Value, json};
 
 use dancu_ui::cluster::BackupHealth;
 use dancu_ui::cluster::diagnosis::{Diagnosis, Finding};
+use dancu_ui::cluster::problems::{self, Problem};
 use dancu_ui::cluster::status::{described, nodes_json};
 
 use self::members::{at, explain_wrong_address, read_status, resolve_node_id};
@@ -144,6 +145,9 @@ pub enum Command {
         /// With --check, also exit with code 1 if the cluster has no backup, or if there is no cluster
         #[arg(long, requires = "check", conflicts_with = "local")]
         require_backup: bool,
+        /// Leave out a kind of problem that you have accepted; may be repeated
+        #[arg(long, value_name = "KIND", value_parser = problems::REPORTED)]
+        ignore: Vec<String>,
     },
     /// Show whether an upgrade is complete, and which nodes it waits for
     ///
@@ -228,8 +232,8 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             let leader = connect.client()?.transfer_leadership(to).await?;
             output.result(|| json!({ "leader_id": leader }), || format!("node {leader} is now the leader"))
         }
-        Command::Status { connect, local, check, require_backup } => {
-            status(&connect, local, check, require_backup, output).await
+        Command::Status { connect, local, check, require_backup, ignore } => {
+            status(&connect, local, (check, require_backup), &ignore, output).await
         }
         Command::Upgrade { connect, now, hold, check } => {
             upgrade::run(&connect, (now, hold), check, output).await
@@ -300,15 +304,20 @@ fn not_provincial(name: &str) -> Failure {
 async fn status(
     connect: &Connect,
     local: bool,
-    check: bool,
-    require_backup: bool,
+    (check, require_backup): (bool, bool),
+    ignored: &[String],
     output: &Output,
 ) -> Result<ExitCode, Failure> {
-    let StatusResponse { cluster_id, nodes } = read_status(connect, local).await?;
+    let StatusResponse { cluster_id, mut nodes } = read_status(connect, local).await?;
+    nodes.iter_mut().for_each(|node| node.problems.retain(|problem| !ignored.contains(&problem.kind)));
     let now = dancu_runtime::machine::now_ms();
     let diagnose = |of_cluster: fn(&[NodeStatus], u64) -> Diagnosis| match &nodes[..] {
         [node] if local => Diagnosis::of_node(node),
         nodes => of_cluster(nodes, now),
+    };
+    let listed = || match &nodes[..] {
+        [node] if local => problems::of_node(node, now),
+        nodes => problems::of_cluster(nodes, now),
     };
     let (diagnosis, backup) = (diagnose(Diagnosis::at), BackupHealth::of(&nodes));
     output.result(
@@ -316,6 +325,7 @@ async fn status(
             json!({
                 "finding": diagnosis.finding.word(),
                 "summary": within(Language::En, || diagnose(Diagnosis::of_problems)).text,
+                "problems": within(Language::En, listed).iter().map(Problem::json).collect::<Vec<_>>(),
                 "cluster_id": cluster_id,
                 "backup": (!local).then(|| backup.word()),
                 "upgrade": Upgrade::of(&nodes).map(|upgrade| upgrade.json()),

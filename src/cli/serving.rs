@@ -3,15 +3,18 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use dancu_node::raft::{Node, StartError};
 use dancu_node::service;
+use dancu_proto::cluster::NodeState;
 use dancu_runtime::config::NodeConfig;
 use dancu_runtime::http::{self, StatusSource};
+use dancu_runtime::machine::now_ms;
 use dancu_runtime::metrics::Metrics;
 use dancu_runtime::tls::{Tls, TrustDomain, warn_of_plaintext};
 use dancu_ui::Failure;
-use dancu_ui::cluster::node_json;
+use dancu_ui::cluster::{node_json, problems};
 use dancu_ui::language::localize;
 use futures::future::BoxFuture;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -21,6 +24,9 @@ use tokio_util::sync::CancellationToken;
 
 /// File descriptors that are needed besides client connections: for store files, peer connections and HTTP.
 const OTHER_DESCRIPTORS: u64 = 1024;
+
+/// The interval at which a node updates the metric of its problems.
+const PROBLEM_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A running node.
 pub struct Serving {
@@ -63,6 +69,9 @@ impl Serving {
             tokio::spawn(async move { service::serve(node, clients, tls, &limits, metrics, stop).await })
         };
         let http = http.map(|listener| {
+            tokio::spawn(
+                stop.clone().run_until_cancelled_owned(export_problems(node.clone(), metrics.clone())),
+            );
             let source = Arc::new(Source(node.clone()));
             tokio::spawn(http::serve(listener, source, metrics, stop.clone().cancelled_owned()))
         });
@@ -114,6 +123,20 @@ impl Serving {
             http.abort();
         }
         self.node
+    }
+}
+
+/// Keeps the metric `dancu_problem` equal to what `dancu cluster status` shows. Only the leader asks the other nodes.
+async fn export_problems(node: Arc<Node>, metrics: Arc<Metrics>) {
+    loop {
+        tokio::time::sleep(PROBLEM_INTERVAL).await;
+        let own = node.status();
+        let found = if own.state() == NodeState::Leader {
+            problems::of_cluster(&node.cluster_status().await, now_ms())
+        } else {
+            problems::of_node(&own, now_ms())
+        };
+        metrics.set_problems(found.iter().map(|problem| (problem.kind, problem.severity(), problem.node())));
     }
 }
 

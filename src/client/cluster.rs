@@ -9,7 +9,7 @@ use dancu_proto::cluster::{
     DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, NodeAssignment,
     ReadDiagnosticsRequest, ReadDiagnosticsResponse, ReadRecoveryResponse, RemoveNodeRequest,
     RemoveNodeResponse, RestrictRequest, Restriction, RotateReceiptKeyResponse, StatusResponse,
-    WithdrawReceiptKeysResponse,
+    SupplyAuditRecordsRequest, SupplyAuditRecordsResponse, WithdrawReceiptKeysResponse,
 };
 
 use super::retry::Kind;
@@ -118,6 +118,13 @@ calls! {
     /// As [`Client::restrict`]; also if the node is unknown or still a member.
     operate withdraw_receipt_keys(node: String) -> WithdrawReceiptKeysResponse =
         WithdrawReceiptKeys(WithdrawReceiptKeysRequest { node });
+
+    /// Gives a voter audit records that it lacks, and returns which ones it wants next.
+    ///
+    /// # Errors
+    /// `CLUSTER_STATE` if the responding node does not vote; an unknown outcome when the response was lost.
+    operate supply_audit_records(request: SupplyAuditRecordsRequest) -> SupplyAuditRecordsResponse =
+        SupplyAuditRecords(SupplyAuditRecordsRequest { ..request });
 
     /// Describes the recovery or restore by which this cluster took over the registry of an earlier cluster.
     ///

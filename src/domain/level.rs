@@ -51,6 +51,7 @@
 //! | 6 | The audit record of a write names the node that received it. Changes of policies, consents and members have such records. |
 //! | | Nodes that do not vote can be restricted to their assignments. A removed node's receipt keys can be withdrawn. |
 //! | | A merge unites facts. An event can name the fact that it corrects, date an adoption, or report an unregistered spouse's death. |
+//! | | Audit logs are sealed into segments, which a catalog lists. Expired guess budgets, consents and change requests are deleted. |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
@@ -174,7 +175,8 @@ pub fn needed(command: &Command) -> u32 {
         }
         Some(Op::CheckWrite(_) | Op::CountReads(_)) => VERSION_4,
         Some(Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_) | Op::IndexResidents(_)) => FACTS,
-Some(Op::Restrict(_) | Op::AssignNode(_) | Op::WithdrawReceiptKeys(_) | Op::RecordMembership(_)) => VERSION_6,
+        Some(Op::Restrict(_) | Op::AssignNode(_) | Op::WithdrawReceiptKeys(_) | Op::RecordMembership(_)) => VERSION_6,
+        Some(Op::SealAuditSegment(_) | Op::ExpireAuditSegments(_) | Op::ExpireRows(_)) => VERSION_6,
         Some(Op::LiftGuesses(asked)) if asked.period.is_some() => VERSION_4,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),
         Some(Op::GrantConsent(grant)) => of_key(grant.key.as_ref()),

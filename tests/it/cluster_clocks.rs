@@ -1,11 +1,11 @@
 //! Tests a cluster in which one node's wall clock is wrong.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use dancu::audit::log::segments;
 use dancu::cli::lab::fleet::Host;
 use dancu::machine::now_ms;
 use dancu::proto::registry::{ReadOptions, ReadPersonRequest};
@@ -26,15 +26,12 @@ int clock_gettime(clockid_t id, struct timespec *now) {
 }
 ";
 
-/// A command prefix that runs a process with its clock set ahead.
-fn ahead(folder: &Path, by: Duration) -> Vec<String> {
+/// A command prefix that runs a process with its clock shifted.
+pub fn shifted(folder: &Path, seconds: i64) -> Vec<String> {
     let (source, library) = (folder.join("clock.c"), folder.join("clock.so"));
     std::fs::write(&source, SHIM).unwrap();
     let mut compiler = Command::new("cc");
-    compiler
-        .args(["-shared", "-fPIC", &format!("-DAHEAD={}", by.as_secs()), "-o"])
-        .arg(&library)
-        .arg(&source);
+    compiler.args(["-shared", "-fPIC", &format!("-DAHEAD={seconds}"), "-o"]).arg(&library).arg(&source);
     assert!(compiler.status().unwrap().success());
     vec!["env".to_owned(), format!("LD_PRELOAD={}", library.display())]
 }
@@ -45,7 +42,7 @@ fn hosts(folder: &Path) -> Vec<Host> {
     let host = |n: u8| Host {
         address: IpAddr::V4(Ipv4Addr::new(127, 60 + n, high, low.max(1))),
         data_dir: folder.join(n.to_string()),
-        enter: if n == 0 { ahead(folder, Duration::from_hours(5 * 24)) } else { Vec::new() },
+        enter: if n == 0 { shifted(folder, 5 * 86_400) } else { Vec::new() },
     };
     (0..3).map(host).collect()
 }
@@ -82,6 +79,7 @@ async fn cluster_clocks_fast_clock_of_a_voter_deletes_no_audit_record() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::start_on(hosts(folder.path()), 3, 0, |config| {
         (config.audit.segment_mb, config.audit.retention_days) = (1, 2);
+        config.audit.checkpoint_interval_ms = 500;
     })
     .await;
     let mut registry = api::registry(&cluster.fleet.nodes[1].client_address());
@@ -91,14 +89,19 @@ async fn cluster_clocks_fast_clock_of_a_voter_deletes_no_audit_record() {
     let read = async |_: u32| registry.clone().read_person(request.clone()).await.unwrap();
     let node_id = cluster.status(1).await.member.unwrap().node_id;
     let copy = dancu::audit::folder(&folder.path().join("0"), node_id);
-    // The voter applies the retention after each round of copying.
-    let mut newest = 0;
-    for _ in 0..3 {
-        let next_segment = async || {
-            join_all((0..64).map(read)).await;
-            segments::list(&copy).ok()?.pop().filter(|first| *first > newest)
-        };
-        newest = eventually("the copy to get another segment", TIMEOUT, next_segment).await;
-    }
-    assert_eq!(segments::list(&copy).unwrap()[0], 0);
+    let sealed = || {
+        let names = std::fs::read_dir(&copy)
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|file| file.file_name().into_string().unwrap());
+        names.filter(|name| name.ends_with(".sealed")).collect::<BTreeSet<_>>()
+    };
+    // The voter applies the retention after each segment.
+    let three_segments = async || {
+        join_all((0..64).map(read)).await;
+        Some(sealed()).filter(|sealed| sealed.len() >= 3)
+    };
+    let sealed = eventually("the copy to get three segments", 2 * TIMEOUT, three_segments).await;
+    assert!(sealed.first().unwrap().starts_with(&format!("{:020}-", 0)), "{sealed:?}");
 }

@@ -35,12 +35,14 @@
 //! Raft log, and the output of `dancu person facts` for both.
 //!
 //! The fixture `restriction` is of cluster version 6. It adds a provincial node that is restricted, forwards one write, is
-//! removed, and has its receipt keys withdrawn. Today's script creates `acts`, which adds a corrected move and a merge.
+//! removed, and has its receipt keys withdrawn. The fixture `acts` adds a corrected move and a merge. Today's script creates
+//! `sealed`, which is encrypted with [`MASTER_KEY`], and adds enough reads for a sealed segment of the audit trail.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
+use dancu::audit;
 use dancu::cli::lab::fleet::Host;
 use dancu::config::{NodeConfig, Role};
 use dancu::domain::policy::PolicyKey;
@@ -371,6 +373,108 @@ async fn data_format_of_cluster_version_5_keeps_its_facts_also_in_a_backup() {
         assert_eq!(facts["facts"].as_array().unwrap().len(), 4);
         assert!(includes(&found["facts"], &facts["facts"]), "{found}");
     }
+}
+
+/// Checks that a node lists the saved accesses of a fixture, proves the oldest, and exports a valid log.
+async fn has_saved_trail(cluster: &Cluster, fixture: &Path) {
+    let address = cluster.fleet.nodes[0].client_address();
+    let run = |words: &[&str]| {
+        command::ended(command::dancu(words).args(["--json", "-e", &address]).output().unwrap())
+    };
+    let accesses = saved(fixture, "accesses.json")["accesses"].as_array().unwrap().clone();
+    eventually("all saved records", TIMEOUT, async || {
+        let found: Value = serde_json::from_str(&run(&["audit", "find", "--limit", "100000"]).1).ok()?;
+        accesses
+            .iter()
+            .all(|access| found["accesses"].as_array().unwrap().iter().any(|it| includes(it, access)))
+            .then_some(())
+    })
+    .await;
+    let export = fixture.join("export.ndjson").display().to_string();
+    for words in [
+        &["audit", "prove", "1/0"][..],
+        &["audit", "prove", "writes/0"],
+        &["audit", "export", "--node=1", "--output", &export],
+    ] {
+        eventually(&words.join(" "), TIMEOUT, async || (run(words).0 == 0).then_some(())).await;
+    }
+    let (code, out, error) = command::run(["audit", "verify", &export]);
+    assert!(code == 0 && out.contains("records 0 to"), "{out}{error}");
+    std::fs::remove_file(export).unwrap();
+    cluster.assert_no_errors();
+}
+
+/// True if the first record of a log is in a sealed segment, and no longer in the tail.
+fn is_sealed(data: &Path, node_id: u64) -> bool {
+    audit::log::segments::list(&audit::folder(data, node_id)).is_ok_and(|tail| tail.first() > Some(&0))
+}
+
+/// The node's clock is two days ahead, so that the records are old enough to be sealed on any day.
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_an_unsealed_audit_trail_is_migrated() {
+    for name in [AUDIT_TRAIL, "facts", "acts"] {
+        let (folder, fixture) = unpacked(name);
+        let data = fixture.join("data");
+        let host = Host {
+            enter: crate::cluster_clocks::shifted(folder.path(), 2 * 86_400),
+            ..Host::near(data.clone())
+        };
+        let address = host.peer_address();
+        let cluster = Cluster::going_on(vec![host], |config| {
+            (config.known_peers, config.raft.raise_level_after_ms) = (Some(address), 0);
+            config.audit.checkpoint_interval_ms = 200;
+        });
+        cluster.ready(0).await;
+        let logs = [1, dancu::proto::WRITE_LOG];
+        eventually("the logs to be sealed", TIMEOUT, async || {
+            logs.iter().all(|log| is_sealed(&data, *log)).then_some(())
+        })
+        .await;
+        has_saved_trail(&cluster, &fixture).await;
+        assert!(!data.join("audit/seen").exists());
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_a_sealed_audit_trail_is_read_also_from_a_backup() {
+    let (folder, fixture) = unpacked("sealed");
+    let (key, host) = (folder.path().join("master.key"), Host::near(fixture.join("data")));
+    write_atomically(&key, MASTER_KEY.as_bytes()).unwrap();
+    assert!(is_sealed(&fixture.join("data"), 1));
+    let address = host.peer_address();
+    let cluster = Cluster::going_on(vec![host], |config| {
+        (config.known_peers, config.encryption.key_file) = (Some(address), Some(key))
+    });
+    cluster.ready(0).await;
+    has_saved_trail(&cluster, &fixture).await;
+    drop(cluster);
+
+    let (data, config) = (fixture.join("restored"), fixture.join("node.toml"));
+    std::fs::write(&config, NodeConfig::loopback("central-1", Role::Central, &data).to_toml().unwrap())
+        .unwrap();
+    let run = |line: &str, code| {
+        command::json(command::dancu(line.split(' ')).arg("--json").current_dir(&fixture), code)
+    };
+    let deferred =
+        run("restore backup --key backup.key --config node.toml", 0)["audit_trail"]["deferred"].clone();
+    assert!(deferred.as_u64() > Some(0), "{deferred}");
+    let cluster = serving(data).await;
+    let at = format!("-e {}", cluster.fleet.nodes[0].client_address());
+    let gap = &run(&format!("audit find --limit 1 {at}"), 0)["coverage"][0]["gaps"];
+    assert!(
+        gap.as_array()
+            .unwrap()
+            .iter()
+            .any(|gap| gap["unavailable"] == true && gap["until_position"] == deferred),
+        "{gap}"
+    );
+    let has_problem =
+        async |wanted: bool| (cluster.status(0).await.problems.is_empty() != wanted).then_some(());
+    eventually("the status to report the missing records", TIMEOUT, async || has_problem(true).await).await;
+    let fetched = run(&format!("audit fetch backup --key backup.key {at}"), 0);
+    assert_eq!(fetched, json!({ "fetched_records": deferred, "missing_records": 0, "problems": [] }));
+    eventually("the problem to end", TIMEOUT, async || has_problem(false).await).await;
+    has_saved_trail(&cluster, &fixture).await;
 }
 
 /// Overwrites bytes of a file.

@@ -11,7 +11,7 @@ use dancu_client::{Client, ClientError};
 use dancu_proto::registry::{AccessRecord, DisclosedAccess, LogCoverage, QueryAccessesRequest};
 use dancu_ui::audit::words::{AccessInWords, Names};
 use dancu_ui::audit::writes::{log_name, unrecorded};
-use dancu_ui::audit::{deleted, gaps};
+use dancu_ui::audit::{deleted, gaps, lost};
 use dancu_ui::connect::{Connect, PersonArgs};
 use dancu_ui::json::whole;
 use dancu_ui::language::{localize, tr};
@@ -94,8 +94,9 @@ impl<T> SearchResults<T> {
         let (mut accesses, mut next, mut coverage) = (Vec::new(), Bytes::new(), Vec::new());
         while accesses.len() < limit {
             let size = u32::try_from((limit - accesses.len()).min(PAGE_SIZE)).expect("a page is small");
-            let more;
-            (more, next, coverage) = page(size, next).await?;
+            let (more, covered);
+            (more, next, covered) = page(size, next).await?;
+            lost::next_page(&mut coverage, covered);
             accesses.extend(more);
             if next.is_empty() {
                 break;

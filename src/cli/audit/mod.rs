@@ -10,9 +10,11 @@
 //! checkpoint  shows a log's latest checkpoint: its size and root hash, signed by the node
 //! prove       fetches and verifies the proof that a record is included in a log
 //! verify      verifies an export, a proof, a checkpoint or a log directory offline
+//! fetch       gives a voter the records that it lacks, from a backup
 //! ```
 
 mod export;
+mod fetch;
 mod filter;
 mod history;
 mod line;
@@ -48,6 +50,11 @@ pub enum Command {
     /// Verify an exported file, a proof, a signed note or the directory of a log offline, and report the first invalid
     /// record; exit code 1 if there is one
     Verify(proof::Verify),
+    /// Give a voter the audit records that it lacks, from a backup; exit code 1 if some remain missing
+    ///
+    /// Run it after a restore or a recovery, or if no node has an intact copy of some records. The other voters then copy them. It needs
+    /// an administrator's certificate, and continues where it stopped if it is run again.
+    Fetch(fetch::Args),
 }
 
 /// Selects the log of a node.
@@ -104,5 +111,6 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Prove(args) => proof::inclusion(args, output).await,
         Command::Export(args) => export::run(args).await,
         Command::Verify(args) => proof::verify(&args, output),
+        Command::Fetch(args) => fetch::run(args, output).await,
     }
 }

@@ -74,6 +74,9 @@ pub fn restored_text(trail: &TrailReport) -> String {
     if unsigned > 0 {
         lines.push(localize(m::RestoreTrailUnsigned { count: grouped(unsigned) }));
     }
+    if trail.deferred > 0 {
+        lines.push(localize(m::RestoreTrailDeferred { count: grouped(trail.deferred) }));
+    }
     if trail.undone_writes > 0 {
         lines.push(localize(m::RestoreTrailUndone { count: grouped(trail.undone_writes) }));
     }
@@ -132,6 +135,7 @@ mod tests {
                 open_ended,
                 from_ms: 0,
                 until_ms: 9000,
+                unavailable: false,
             }
         };
         let trail = report(Some(5000), vec![gap(7, false), gap(7, true), gap(0, true)]);

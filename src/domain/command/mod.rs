@@ -212,7 +212,12 @@ fn try_decide<V: View>(
         Op::ChargeGuesses(charge) => policy::charge(at, charge),
         Op::ReserveCalls(calls) => policy::reserve(at, *calls),
         Op::CountReads(reads) => policy::count_reads(at, reads),
-        Op::CompactHistory(_) | Op::IndexResidents(_) => {
+        // Storage evaluates these itself.
+        Op::CompactHistory(_)
+        | Op::IndexResidents(_)
+        | Op::SealAuditSegment(_)
+        | Op::ExpireAuditSegments(_)
+        | Op::ExpireRows(_) => {
             let detail = api::COMMAND_COMPACTION_NOT_ALONE;
             Stop::rejected(ErrorReason::FieldInvalid, "op", detail)
         }

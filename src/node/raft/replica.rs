@@ -49,9 +49,11 @@ use crate::raft::{age, identify, leader, status, stores, trimming, voter_change}
 use crate::tasks::archiving::{self, Archiving};
 use crate::tasks::audit_backlog::Backlogs;
 use crate::tasks::audit_fetch::Transfers;
+use crate::tasks::audit_health::Health;
+use crate::tasks::audit_segments::{self, supply::Supplied};
 use crate::tasks::draining::Draining;
 use crate::tasks::fencing::{self, FormerVoters};
-use crate::tasks::{audit_sync, encryption, memory, receipts, retention, scrub};
+use crate::tasks::{audit_sync, encryption, expiry, memory, receipts, retention, scrub};
 use dancu_store::audit::Audit;
 use dancu_store::receipt::Keyring;
 use dancu_store::storage::data_dir::Identity;
@@ -97,6 +99,10 @@ pub struct Replica {
     pub(crate) transfers: Transfers,
     /// How far the copying of audit logs is behind.
     pub(crate) backlogs: Backlogs,
+    /// The problems of the audit logs on this node.
+    pub(crate) audit_health: Health,
+    /// The segment of the audit trail that an operator is sending.
+    pub(crate) supplied: Supplied,
     /// Whether this node is about to be removed.
     pub(crate) draining: Draining,
     /// The keys for signing receipts; `None` without an audit log, which receipts refer to.
@@ -186,6 +192,8 @@ impl Replica {
             audit,
             transfers: Transfers::default(),
             backlogs: Backlogs::default(),
+            audit_health: Health::default(),
+            supplied: Supplied::default(),
             draining: Draining::default(),
             receipts,
             archiving,
@@ -218,6 +226,8 @@ impl Replica {
         voter_change::start(self);
         levels::start(self);
         audit_sync::start(self, &config.audit);
+        audit_segments::start(self, config);
+        expiry::start(self, config.storage.closed_retention_days);
         receipts::start(self);
         contact::start(self, config.known_peers.as_deref());
         fencing::start(self);

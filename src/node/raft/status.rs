@@ -21,7 +21,7 @@ use crate::raft::node::Node;
 use crate::raft::replica::Replica;
 use crate::raft::types::LogId;
 use crate::raft::{age, leader};
-use crate::tasks::encryption;
+use crate::tasks::{encryption, memory};
 
 /// Timeout for trying a new connection to a member. It equals that of the status request, which runs at the same time.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
@@ -52,6 +52,7 @@ impl Node {
             retention: Some(Retention {
                 history_ms: self.config.history.retention_ms,
                 audit_days: self.config.audit.retention_days,
+                closed_days: self.config.storage.closed_retention_days,
             }),
             ..status
         }
@@ -254,6 +255,7 @@ fn of(replica: &Replica, http_address: &str) -> NodeStatus {
         encryption: Some(encryption::status(replica)),
         refusals: replica.trust.refusals.list(&restriction, |id| replica.known_member(id).is_some()),
         restriction: Some(restriction),
+        problems: replica.audit_health.problems().into_iter().chain(memory::problem(replica)).collect(),
         ..NodeStatus::default()
     }
 }

@@ -130,6 +130,7 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
             "Restrict",
             "AssignNode",
             "WithdrawReceiptKeys",
+            "SupplyAuditRecords",
         ],
     ),
     (

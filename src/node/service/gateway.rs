@@ -18,7 +18,7 @@ use super::caller::Caller;
 use super::dispatch::ConnectionContext;
 use super::status;
 use crate::raft::Node;
-use crate::raft::trust::VIA_GATEWAY;
+use dancu_store::audit::record::VIA_GATEWAY;
 
 const HEADER: &str = "dancu-agency";
 const FIELD: &str = "metadata.dancu-agency";
@@ -67,11 +67,6 @@ pub(super) fn check(node: &Node, connection: &ConnectionContext) -> Result<(), S
     let is_listed = policies.agency(id).is_some_and(|it| it.gateways.iter().any(|it| **it == **gateway));
     let is_suspended = policies.agency(gateway).is_some_and(|it| it.suspended);
     if is_listed && !is_suspended { Ok(()) } else { Err(not_listed(gateway, id)) }
-}
-
-/// The agencies in the caller of an audit record: the agency, and then its gateway. Empty if the caller was not an agency.
-pub(super) fn agencies_of(caller: &str) -> impl Iterator<Item = &str> {
-    caller.strip_prefix("agency ").into_iter().flat_map(|ids| ids.split(VIA_GATEWAY))
 }
 
 fn not_listed(gateway: &str, agency: &str) -> Status {

@@ -583,6 +583,14 @@ impl LicensedView {
         self.state.consenting_from(uid, limit, is_wanted)
     }
 
+    /// See [`StateView::deleted_consents_until_ms`].
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    pub fn deleted_consents_until_ms(&self) -> Result<u64, ReadError> {
+        self.state.deleted_consents_until_ms()
+    }
+
     /// Index and time of the last log entry of this view.
     pub fn log_position(&self) -> (u64, u64) {
         self.state.log_position()

@@ -10,13 +10,14 @@ use bytes::Bytes;
 use dancu_proto::WRITE_LOG;
 use dancu_proto::peer::{ReadAuditRequest, ReadAuditResponse};
 use dancu_proto::registry::{AuditGap, Checkpoint, LogCoverage};
-use dancu_proto::store::{AuditExcerpt, AuditLogExtent};
+use dancu_proto::store::AuditExcerpt;
 use tonic::Status;
 
 use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::peer::chunk_size::granted;
 use crate::raft::replica::Replica;
+use crate::tasks::audit_listing::Listing;
 use dancu_store::audit::log::frame;
 use dancu_store::audit::{self, Audit, AuditError, gaps};
 
@@ -24,9 +25,9 @@ use dancu_store::audit::{self, Audit, AuditError, gaps};
 ///
 /// # Errors
 /// `UNAVAILABLE` when the disk fails.
-pub async fn list(replica: &Replica) -> Result<Vec<AuditLogExtent>, Status> {
-    let Some(audit) = replica.audit.clone() else { return Ok(Vec::new()) };
-    audit::blocking(move || audit.extents()).await.map_err(unavailable)?.map_err(unavailable)
+pub async fn list(replica: &Replica) -> Result<Listing, Status> {
+    let Some(audit) = &replica.audit else { return Ok(Listing::default()) };
+    Listing::of(replica, audit).await.map_err(unavailable)
 }
 
 /// Reads an excerpt of one of those logs.
@@ -60,7 +61,7 @@ pub async fn read_own(
     let (size, first) = (segments.size(), segments.first());
     let reading = audit::blocking(move || {
         if from < first || from >= size {
-            let frontier = segments.tree.frontier(first)?.to_bytes();
+            let frontier = if from < first { segments.tree.frontier(first)?.to_bytes() } else { Vec::new() };
             return Ok(ReadAuditResponse { frames: Bytes::new(), size, first, frontier });
         }
         let mut frames = Vec::new();

@@ -1,7 +1,7 @@
-//! Keeps a voter's copies of all audit logs up to date.
+//! Keeps the tails of a voter's copies of all audit logs up to date. The records before them come from `audit_segments`.
 //!
 //! A voter fetches each log from the node that writes it. If that node is slow, down or no longer a member, the voter takes what
-//! any other central node has. A new voter thus gets the whole audit trail.
+//! any other central node has. It does the same if it is far behind, so that a province sends each record only once.
 //!
 //! A *transfer* fetches from one node until it has everything, in chunks that are sized to the link (see `peer::chunk_size`). Each
 //! chunk is durable before the next is requested. Callers may stop waiting for a transfer, but never cancel it, so it makes progress
@@ -17,9 +17,11 @@ use futures::FutureExt as _;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
+use tonic::Status;
 
 use crate::raft::leader;
 use crate::raft::replica::Replica;
+use crate::tasks::audit_listing::Listing;
 use dancu_store::audit::{self, Audit};
 
 /// Timeout for one chunk. Only a sudden loss of bandwidth, or a release that ignores the requested size, comes close to it.
@@ -30,6 +32,12 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A log that was completely fetched from its writer this recently is not also fetched from other copies.
 const RECENTLY: Duration = Duration::from_secs(3);
+
+/// A listing that is older than this says nothing about what a node can send.
+const LISTING_LIFETIME: Duration = Duration::from_secs(5);
+
+/// A voter that lacks more than this many records of a province asks the other voters first.
+const FAR_BEHIND: u64 = 2_000;
 
 /// A member that has not responded for this long counts as hung.
 const HUNG: Duration = Duration::from_secs(2);
@@ -58,6 +66,8 @@ pub struct Transfers {
     caught_up: Mutex<BTreeMap<u64, Instant>>,
     /// Since when each member has left the requests for its log without a response.
     unanswered: Mutex<BTreeMap<u64, Instant>>,
+    /// The last listing of each central node, and when it arrived.
+    listings: Mutex<BTreeMap<u64, (Instant, Arc<Listing>)>>,
     /// Only one central node sends its copies at a time, so that no record is transferred twice.
     copying: tokio::sync::Mutex<()>,
 }
@@ -72,6 +82,29 @@ impl Transfers {
             self.unanswered.lock().remove(&node_id);
         }
         response
+    }
+
+    /// Asks a member which records it has, unless it hangs.
+    pub(super) async fn list(&self, replica: &Replica, member: &Member) -> Option<Arc<Listing>> {
+        if self.is_hung(member.node_id) {
+            return None;
+        }
+        self.ask(replica, member).await.ok()
+    }
+
+    async fn ask(&self, replica: &Replica, member: &Member) -> Result<Arc<Listing>, Status> {
+        let listing = Arc::new(Listing(replica.calls.list_audit_logs(member, LIST_TIMEOUT).await?));
+        self.listings.lock().insert(member.node_id, (Instant::now(), listing.clone()));
+        Ok(listing)
+    }
+
+    /// The records that a member has, if it has listed them recently.
+    pub(super) fn listing(&self, node_id: u64) -> Option<Arc<Listing>> {
+        let listings = self.listings.lock();
+        listings
+            .get(&node_id)
+            .filter(|(at, _)| at.elapsed() < LISTING_LIFETIME)
+            .map(|(_, listing)| listing.clone())
     }
 
     fn is_hung(&self, node_id: u64) -> bool {
@@ -120,16 +153,21 @@ async fn transfer(replica: Arc<Replica>, audit: Arc<Audit>, source: Member, subj
 
 /// Fetches all missing records of a member's log.
 async fn fetch_own_log(replica: &Replica, audit: &Arc<Audit>, member: &Member) -> Result<(), Failure> {
-    let (node_id, mut goal) = (member.node_id, None);
+    let (node_id, mut goal, mut has_asked_voters) = (member.node_id, None, false);
     loop {
-        // The first access opens the copy, which may take a while.
-        let copies = audit.clone();
-        let held = audit::blocking(move || copies.archive().coverage(node_id)).await??.held;
+        let held = open_copy(replica, audit, node_id).await?;
         let response =
             replica.transfers.watch(node_id, replica.calls.read_audit(member, held, CHUNK_TIMEOUT)).await?;
         let (copies, first, size) = (audit.clone(), response.first, response.size);
+        let is_far_behind = member.role() == NodeRole::Provincial && size.saturating_sub(held) > FAR_BEHIND;
+        if (first > held || is_far_behind) && !std::mem::replace(&mut has_asked_voters, true) {
+            catch_up_with_voters(replica, audit, node_id).await;
+            if open_copy(replica, audit, node_id).await? > held {
+                continue;
+            }
+        }
         if first > held {
-            if held > 0 || has_longer_copy(replica, node_id, first).await {
+            if held > 0 {
                 return Err(format!("that node has deleted its records {held} to {}", first - 1).into());
             }
             audit::blocking(move || copies.archive().begin_after(node_id, first, &response.frontier))
@@ -145,21 +183,35 @@ async fn fetch_own_log(replica: &Replica, audit: &Arc<Audit>, member: &Member) -
     }
 }
 
-/// True if another voter still has records of a log from before `first`. A copy cannot be extended backward, so it must start there.
-async fn has_longer_copy(replica: &Replica, node_id: u64, first: u64) -> bool {
-    let voters = leader::others(&replica.raft).filter(|(_, is_voter)| *is_voter);
-    let listing =
-        voters.map(|(voter, _)| async move { replica.calls.list_audit_logs(&voter, LIST_TIMEOUT).await });
-    let mut copies = join_all(listing).await.into_iter().flatten().flatten();
-    copies.any(|copy| copy.node_id == node_id && copy.first < first && first <= copy.size)
+/// Returns the size of a copy. The first call opens it, which may take a while.
+async fn open_copy(replica: &Replica, audit: &Arc<Audit>, node_id: u64) -> Result<u64, Failure> {
+    let (copies, head) = (audit.clone(), replica.state.audit_head(node_id)?);
+    Ok(audit::blocking(move || copies.open_copy(node_id, &head)).await??)
+}
+
+/// Fetches what the other voters have of a log, beginning with the one whose copy starts earliest.
+async fn catch_up_with_voters(replica: &Replica, audit: &Arc<Audit>, node_id: u64) {
+    let voters = leader::others(&replica.raft).filter(|(voter, votes)| *votes && voter.node_id != node_id);
+    let listing = voters.map(|(voter, _)| async move {
+        let copy = *replica.transfers.list(replica, &voter).await?.log(node_id)?;
+        Some((voter, copy))
+    });
+    let mut copies: Vec<_> = join_all(listing).await.into_iter().flatten().collect();
+    copies.sort_by_key(|(_, copy)| copy.first);
+    let _turn = replica.transfers.copying.lock().await;
+    for (voter, copy) in copies {
+        if let Err(error) = fetch_copy(replica, audit, &voter, copy).await {
+            tracing::debug!(node_id, %error, "fetching audit records from a voter failed");
+        }
+    }
 }
 
 /// Fetches what a central node has of the logs whose writers do not supply them.
 async fn fetch_copies(replica: &Replica, audit: &Arc<Audit>, central: &Member) -> Result<(), Failure> {
-    let logs = replica.calls.list_audit_logs(central, LIST_TIMEOUT).await?;
+    let listing = replica.transfers.ask(replica, central).await?;
     let _turn = replica.transfers.copying.lock().await;
     let mut outcome = Ok(());
-    for log in logs {
+    for log in listing.0.logs.iter().copied() {
         let is_supplied =
             replica.transfers.caught_up.lock().get(&log.node_id).is_some_and(|at| at.elapsed() < RECENTLY);
         if !is_supplied && ![replica.identity.node_id, central.node_id].contains(&log.node_id) {
@@ -178,6 +230,9 @@ async fn fetch_copy(
     theirs: AuditLogExtent,
 ) -> Result<(), Failure> {
     let (node_id, mut last) = (theirs.node_id, None);
+    if theirs.size > 0 {
+        open_copy(replica, audit, node_id).await?;
+    }
     if leader::is_member(&replica.raft, node_id) {
         let copies = audit.clone();
         audit::blocking(move || copies.archive().observe(node_id, theirs.known, theirs.known_at_ms))
@@ -187,7 +242,8 @@ async fn fetch_copy(
         let copies = audit.clone();
         let own = audit::blocking(move || copies.extent(node_id)).await?.unwrap_or_default();
         // An excerpt has only the checkpoints that end at one of its records.
-        let from = if theirs.signed > own.signed { own.size.min(theirs.signed - 1) } else { own.size };
+        let lacks_checkpoint = theirs.signed > own.signed && theirs.signed > own.first;
+        let from = if lacks_checkpoint { own.size.min(theirs.signed - 1) } else { own.size };
         if from >= theirs.size || last.replace(from) == Some(from) {
             return Ok(());
         }

@@ -5,25 +5,24 @@
 //! - **Copies.** Each voter keeps a copy of every node's audit log. It fetches the new records (see `audit_fetch`), verifies
 //!   them against that node's checkpoint, and indexes them for searches.
 //!
-//! The same tasks maintain the audit log of applied writes (see `write_log`).
+//! The same tasks maintain the audit log of applied writes (see `write_log`). Older records are the matter of `audit_segments`.
 //!
 //! Responses to clients wait for their audit records, but not for a checkpoint, so a partitioned node can keep serving.
 //!
 //! If the cluster rejects a checkpoint, or if this node's audit log does not match its last checkpoint, audit records have been
 //! lost or altered. The node then stops serving reads of the registry.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Weak};
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use dancu_encryption::Files;
+use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::{Checkpoint, LogCoverage};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, reply};
 use dancu_runtime::background::Pace;
 use dancu_runtime::config::AuditConfig;
-use dancu_runtime::machine::now_ms;
 use tokio::time::Instant;
 
 use crate::raft::error::Error;
@@ -31,8 +30,9 @@ use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::replica::{Replica, upgrade_after};
 use crate::tasks::audit_fetch::fetch;
-use crate::tasks::{audit_backlog, audit_copies, draining, write_log};
-use dancu_store::audit::{self, Audit, AuditError};
+use crate::tasks::audit_listing::Catalog;
+use crate::tasks::{audit_backlog, audit_coverage, audit_health, draining, write_log};
+use dancu_store::audit::{self, Audit, AuditError, Segments};
 use dancu_store::receipt::Keyring;
 use dancu_store::storage::encryption::Rewrite;
 use dancu_store::storage::error::StorageError;
@@ -49,11 +49,14 @@ const TRANSFER_WAIT: Duration = Duration::from_millis(250);
 /// How long the write log is copied at a time.
 const COPY_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The bytes of each log that one round or one search indexes. A longer backlog shows in the coverage.
+const INDEXED_BYTES: usize = 32 << 20;
+
 /// Starts the tasks that sign checkpoints and fetch records. They end with the replica.
 pub fn start(replica: &Arc<Replica>, config: &AuditConfig) {
     if replica.audit.is_some() {
         tokio::spawn(sign(Arc::downgrade(replica), Duration::from_millis(config.checkpoint_interval_ms)));
-        tokio::spawn(fetch_and_index(Arc::downgrade(replica), config.retention_days));
+        tokio::spawn(fetch_and_index(Arc::downgrade(replica)));
     }
 }
 
@@ -68,7 +71,10 @@ pub(crate) fn rewrite_disabled(data: &Path, files: &Files, pace: &mut Pace) -> R
 }
 
 async fn sign(replica: Weak<Replica>, interval: Duration) {
-    while let Some(replica) = upgrade_after(&replica, interval).await {
+    // The previous run may have left unsigned records, which can be neither proved nor sealed.
+    let mut pause = interval / 10;
+    while let Some(replica) = upgrade_after(&replica, pause).await {
+        pause = interval;
         let Some(audit) = &replica.audit else { return };
         if audit.closed().is_some() || replica.in_service().is_err() {
             continue;
@@ -138,8 +144,8 @@ pub fn is_central(replica: &Replica) -> bool {
     leader::voters(&replica.raft).contains(&replica.identity.node_id)
 }
 
-/// Periodically fetches records, indexes them, and deletes those that are older than the retention period.
-async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
+/// Periodically fetches records, indexes them, and examines the logs.
+async fn fetch_and_index(replica: Weak<Replica>) {
     // The last error, kept so that it is logged once and not every second.
     let mut last_error = String::new();
     while let Some(replica) = upgrade_after(&replica, FETCH_INTERVAL).await {
@@ -154,46 +160,32 @@ async fn fetch_and_index(replica: Weak<Replica>, retention_days: u64) {
         let mut maintained = Ok(());
         if central {
             fetch(&replica, &audit, Instant::now() + TRANSFER_WAIT).await;
-            maintained = maintain_write_log(&replica, &audit, retention_days).await;
+            maintained = maintain_write_log(&replica, &audit).await;
         }
         maintained = maintained.and(audit_backlog::measure(&replica, &audit).await);
-        let centrals: Vec<u64> = leader::voters(&replica.raft).into_iter().collect();
-        // The time of the last applied entry, which one wrong clock cannot advance. See `raft::clocks`.
-        let agreed_ms = replica.state.applied().time_ms;
-        let tidying = audit::blocking(move || {
-            let indexed = if central { audit.index_new_records() } else { Ok(()) };
-            // Runs even if indexing failed: one unreadable log must not block the deletion of old records from the others.
-            let retained = match retention_days {
-                0 => Ok(()),
-                days => {
-                    let since = Duration::from_millis(agreed_ms.saturating_sub(days * 86_400_000));
-                    audit.retain_since(UNIX_EPOCH + since, &centrals)
-                }
-            };
-            indexed.and(retained)
-        });
-        match tidying.await.map(|tidied| maintained.and(tidied.map_err(Error::from))) {
-            Ok(Ok(())) => last_error.clear(),
-            Err(_) => {}
-            Ok(Err(error)) => {
-                if last_error != error.to_string() {
-                    tracing::warn!(%error, "maintaining the audit logs failed; it will be retried");
-                    last_error = error.to_string();
-                }
-            }
+        if central {
+            maintained = maintained.and(index(&audit).await);
         }
+        let error = maintained.and(audit_health::check(&replica, &audit).await).err();
+        let error = error.map(|error| error.to_string()).unwrap_or_default();
+        if !error.is_empty() && error != last_error && !replica.stopping.is_cancelled() {
+            tracing::warn!(error, "maintaining the audit logs failed; it will be retried");
+        }
+        last_error = error;
     }
 }
 
-/// Copies the new records of the write log, and deletes those past the retention period, for a limited time.
-async fn maintain_write_log(replica: &Replica, audit: &Arc<Audit>, retention_days: u64) -> Result<(), Error> {
+async fn index(audit: &Arc<Audit>) -> Result<(), Error> {
+    let audit = audit.clone();
+    Ok(audit::blocking(move || audit.index_some_records(INDEXED_BYTES)).await??)
+}
+
+/// Copies the new records of the write log, and deletes the expired ones from the state, for a limited time.
+async fn maintain_write_log(replica: &Replica, audit: &Arc<Audit>) -> Result<(), Error> {
     let deadline = Instant::now() + COPY_TIMEOUT;
     write_log::copy(replica, audit, deadline).await?;
-    while retention_days > 0 && write_log::retain(replica, retention_days * 86_400_000).await? {
-        if Instant::now() >= deadline {
-            break;
-        }
-    }
+    let expired = replica.state.audit_head(WRITE_LOG)?.expired;
+    while expired > 0 && Instant::now() < deadline && write_log::retain(replica, expired).await? {}
     Ok(())
 }
 
@@ -208,8 +200,13 @@ impl Node {
         write_log::checkpoint(replica, audit, deadline).await
     }
 
+    /// The first record of a log that this node must have. The earlier ones have expired.
+    pub(crate) fn first_audit_record(&self, node_id: u64, log: &Segments) -> Result<u64, Error> {
+        Ok(Catalog::of(self.replica()?)?.first(node_id, log))
+    }
+
     /// The replica and the audit trail of a central node.
-    fn central_audit(&self) -> Result<(&Arc<Replica>, &Arc<Audit>), Error> {
+    pub(super) fn central_audit(&self) -> Result<(&Arc<Replica>, &Arc<Audit>), Error> {
         let replica = self.replica()?;
         let Some(audit) = &replica.audit else {
             return Err(Error::ClusterState("this node has no audit log".to_owned()));
@@ -238,45 +235,10 @@ impl Node {
         );
         let ((), writes) = tokio::join!(reads, writes);
         Box::pin(audit_backlog::measure(replica, audit)).await?;
-        let members =
-            leader::members(&replica.raft).into_iter().map(|(member, _)| (member.node_id, member.name));
-        let names: BTreeMap<u64, String> = members.collect();
-        let logs = audit.clone();
-        let looked = audit::blocking(move || {
-            if let Err(error) = logs.index_new_records() {
-                // The coverage of that node then stops growing, which the response shows.
-                tracing::warn!(%error, "indexing an audit log failed");
-            }
-            coverage(&logs, names)
-        });
-        let mut coverage = audit_copies::with_gaps(replica, audit, looked.await??).await?;
-        coverage.push(write_log::coverage(replica, audit, writes).await?);
-        Ok(coverage)
+        if let Err(error) = index(audit).await {
+            // The coverage shows what the index lacks.
+            tracing::debug!(%error, "indexing an audit log failed");
+        }
+        Box::pin(audit_coverage::of_all(replica, audit, writes)).await
     }
-}
-
-/// How much of each log is indexed, for current members and for former ones with copies here.
-fn coverage(audit: &Audit, mut names: BTreeMap<u64, String>) -> Result<Vec<LogCoverage>, AuditError> {
-    let own = audit.owner().node_id;
-    for node_id in audit.archive().nodes()?.into_iter().chain([own]) {
-        names.entry(node_id).or_default();
-    }
-    let index = audit.archive().index()?;
-    let of = |(node_id, name)| {
-        let through = index.next(node_id)?;
-        let (held, known, asked_at_ms) = if node_id == own {
-            (through, audit.log().map_or(through, |log| log.segments().size()), now_ms())
-        } else {
-            match audit.archive().coverage(node_id) {
-                Ok(found) => (through, found.known, found.asked_at_ms),
-                // An unusable copy is reported as empty.
-                Err(_) => (0, through, 0),
-            }
-        };
-        let first = audit.segments_of(node_id).ok().flatten().map_or(0, |log| log.first());
-        let first_ms = if first == 0 { 0 } else { audit.time_of(node_id, first).unwrap_or(0) };
-        let known = known.max(held);
-        Ok(LogCoverage { node_id, name, held, known, asked_at_ms, first, first_ms, ..LogCoverage::default() })
-    };
-    names.into_iter().map(of).collect()
 }

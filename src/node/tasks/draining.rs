@@ -18,8 +18,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use dancu_proto::cluster::{Member, RemoveNodeRequest, RemoveNodeResponse};
+use dancu_proto::peer::ListAuditLogsResponse;
 use dancu_proto::store::AuditLogExtent;
 use dancu_store::audit::Audit;
+use dancu_store::storage::ranges::Ranges;
 use dancu_store::testing::defect::{self, Defect};
 use futures::future::join_all;
 use parking_lot::Mutex;
@@ -33,6 +35,7 @@ use crate::raft::peer::channel::To;
 use crate::raft::peer::client::adopt;
 use crate::raft::replica::Replica;
 use crate::tasks::audit_copies::{self, unavailable};
+use crate::tasks::audit_listing::Listing;
 use crate::tasks::audit_sync;
 
 /// How long after the leader's last call a node considers its removal abandoned.
@@ -66,8 +69,8 @@ impl Draining {
 ///
 /// # Errors
 /// `UNAVAILABLE` if this node's audit log cannot be read.
-pub async fn stop_serving(replica: &Replica) -> Result<Vec<AuditLogExtent>, Status> {
-    let Some(audit) = &replica.audit else { return Ok(Vec::new()) };
+pub async fn stop_serving(replica: &Replica) -> Result<Listing, Status> {
+    let Some(audit) = &replica.audit else { return Ok(Listing::default()) };
     let log = audit.log().map_err(unavailable)?;
     let accepted = {
         let mut requested = replica.draining.requested.lock();
@@ -105,14 +108,16 @@ pub(super) async fn resume_if_abandoned(replica: &Replica, audit: &Audit) {
 }
 
 /// The audit logs on each voter that remains. A voter that does not respond has none.
-struct Copies(Vec<Vec<AuditLogExtent>>);
+struct Copies(Vec<Listing>);
 
 impl Copies {
     async fn list(replica: &Replica, leaving: u64) -> Self {
         let voters =
             leader::others(&replica.raft).filter(|(it, is_voter)| *is_voter && it.node_id != leaving);
         let listing = voters.map(|(voter, _)| async move {
-            timeout(STEP_TIMEOUT, replica.calls.list_audit_logs(&voter, STEP_TIMEOUT)).await
+            timeout(STEP_TIMEOUT, replica.calls.list_audit_logs(&voter, STEP_TIMEOUT))
+                .await
+                .map(|it| it.map(Listing))
         });
         let (others, own) =
             tokio::join!(join_all(listing), timeout(STEP_TIMEOUT, audit_copies::list(replica)));
@@ -126,17 +131,25 @@ impl Copies {
     }
 
     fn of_log(&self, node_id: u64) -> impl Iterator<Item = &AuditLogExtent> {
-        self.0.iter().flatten().filter(move |copy| copy.node_id == node_id)
+        self.0.iter().filter_map(move |listing| listing.log(node_id))
     }
 
-    /// The number of records in `logs` that fewer than `holders` voters have.
-    fn lacking(&self, logs: &[AuditLogExtent], holders: usize) -> u64 {
-        let lacking = |log: &AuditLogExtent| {
-            let mut sizes: Vec<u64> = self.of_log(log.node_id).map(|copy| copy.size).collect();
-            sizes.sort_unstable();
-            log.size.saturating_sub(sizes.into_iter().nth_back(holders - 1).unwrap_or(0).max(log.first))
+    /// The number of the listed records that fewer than `holders` voters have. Those that a voter has deleted as expired count as held.
+    fn lacking(&self, listing: &Listing, holders: usize) -> u64 {
+        let lacking = |node_id: u64| {
+            // The records that at least none, one, two and so on of the voters have.
+            let mut held_by = vec![Ranges::default(); holders + 1];
+            held_by[0] = (0..u64::MAX).into();
+            for voter in &self.0 {
+                let held = Ranges::from(0..voter.log(node_id).map_or(0, |copy| copy.size))
+                    .without(&voter.missing(node_id));
+                for count in (1..=holders).rev() {
+                    held_by[count] = held_by[count - 1].clone().within(&held).with(&held_by[count]);
+                }
+            }
+            listing.held(node_id).without(&held_by[holders]).count()
         };
-        logs.iter().map(lacking).fold(0, u64::saturating_add)
+        listing.0.logs.iter().map(|log| lacking(log.node_id)).fold(0, u64::saturating_add)
     }
 }
 
@@ -172,7 +185,7 @@ impl Replica {
         let begun = Instant::now();
         loop {
             let logs = match timeout(TIMEOUT, self.calls.drain(member)).await {
-                Ok(Ok(logs)) if !logs.is_empty() => logs,
+                Ok(Ok(listed)) if !listed.logs.is_empty() => Listing(listed),
                 outcome => {
                     return self
                         .without_draining(member, request.force, outcome.ok().map(|it| it.map(drop)))
@@ -223,8 +236,8 @@ impl Replica {
         let is_down = matches!(connected, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused);
         let signed = self.state.audit_checkpoint(*node_id)?.map_or(0, |checkpoint| checkpoint.size);
         let size = copies.of_log(*node_id).map(|copy| copy.known).fold(signed, u64::max);
-        let lost =
-            copies.lacking(&[AuditLogExtent { node_id: *node_id, size, ..AuditLogExtent::default() }], 1);
+        let logs = vec![AuditLogExtent { node_id: *node_id, size, ..AuditLogExtent::default() }];
+        let lost = copies.lacking(&Listing(ListAuditLogsResponse { logs, missing: Vec::new() }), 1);
         if force || ((is_down || is_empty || matches!(response, Some(Ok(())))) && lost == 0) {
             return Ok(RemoveNodeResponse { lost_audit_records: lost, ..RemoveNodeResponse::default() });
         }

@@ -32,6 +32,9 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 const BUSY_SURVEY_INTERVAL: Duration = Duration::from_secs(2);
 const IDLE_SURVEY_INTERVAL: Duration = Duration::from_mins(1);
 
+/// A survey is followed by a pause of at least this many times its duration, because an audit trail may have a million files.
+const SURVEY_PAUSE_FACTOR: u32 = 50;
+
 /// After this time without progress, the status names a file that remains.
 const STUCK_AFTER: Duration = Duration::from_mins(5);
 
@@ -84,6 +87,7 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
         data: config.data_dir.clone(),
         pace: Pace::default(),
         surveyed: None,
+        survey_took: Duration::ZERO,
         progressed: Instant::now(),
     };
     tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(task.run()));
@@ -94,6 +98,7 @@ struct Task {
     data: PathBuf,
     pace: Pace,
     surveyed: Option<Instant>,
+    survey_took: Duration,
     /// The last time that a step did some work, or that there was none to do.
     progressed: Instant,
 }
@@ -127,7 +132,8 @@ impl Task {
     /// Surveys the files if that is due, and does one step if anything remains.
     async fn advance(&mut self, replica: &Replica) -> Result<Rewrite, StorageError> {
         let interval = if has_work(replica) { BUSY_SURVEY_INTERVAL } else { IDLE_SURVEY_INTERVAL };
-        if self.surveyed.is_none_or(|at| at.elapsed() >= interval) {
+        if self.surveyed.is_none_or(|at| at.elapsed() >= interval.max(self.survey_took * SURVEY_PAUSE_FACTOR))
+        {
             self.survey(replica).await?;
         }
         if !has_work(replica) || replica.in_service().is_err() {
@@ -170,7 +176,9 @@ impl Task {
         if !files.encrypts() {
             return Ok(());
         }
+        let begun = Instant::now();
         let taken = background::run(move || Survey::take(&data, &files)).await?;
+        self.survey_took = begun.elapsed();
         let mut findings = replica.encryption.0.lock();
         let survey = taken.inspect_err(|_| (findings.survey, self.surveyed) = (None, None))?;
         // A survey that may have missed a stale file proves nothing, so it is repeated.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_proto::cluster::NodeProblem;
 use dancu_runtime::background::Pace;
 use dancu_runtime::machine;
 use dancu_runtime::metrics::{Metrics, PROJECTION};
@@ -34,8 +35,22 @@ pub fn start(replica: &Arc<Replica>) {
     }));
 }
 
+/// The problem of a projection that does not fit, as of the last report.
+pub fn problem(replica: &Replica) -> Option<NodeProblem> {
+    let needs_mb = replica.metrics.projection_needed_bytes.get().div_ceil(1 << 20);
+    let (people, all) = (replica.metrics.projection_people.get(), replica.state.applied().persons);
+    (needs_mb > 0).then(|| NodeProblem {
+        kind: "projection".to_owned(),
+        detail: format!(
+            "its projection holds only {people} of {all} people in memory, so the others are verified from disk, more slowly. Add \
+             memory, or raise storage.projection_mb to at least {needs_mb}, and restart it"
+        ),
+    })
+}
+
 fn report(state: &StateStore, metrics: &Metrics) {
     let memory = state.memory();
+    metrics.projection_needed_bytes.set(memory.projection_needs.unwrap_or(0));
     metrics.block_cache_bytes.set(memory.block_cache);
     metrics.row_cache_bytes.set(memory.row_cache);
     metrics.memtable_bytes.set(memory.memtables);

@@ -7,14 +7,19 @@
 //! | `restoration` | creating the first node of a cluster from a backup |
 //! | `recovery` | continuing after the permanent loss of quorum |
 //! | `fencing` | making the voters of the lost cluster stop serving |
-//! | `audit_sync` | checkpoints, indexing and retention of the audit logs |
-//! | `audit_fetch` | copying the audit logs to the voters |
+//! | `audit_sync` | checkpoints and indexing of the audit logs |
+//! | `audit_fetch` | copying their new records to the voters |
 //! | `audit_backlog` | how far that copying is behind |
+//! | `audit_segments` | sealing, verifying, fetching and deleting their older records |
+//! | `audit_listing` | which records a node has |
+//! | `audit_coverage` | which records a search misses |
+//! | `audit_health` | the problems of the logs on this node |
 //! | `draining` | copying a node's audit logs before its removal |
 //! | `write_log` | the audit log of applied writes: its copies, checkpoints and retention |
 //! | `audit_copies` | serving audit logs to other nodes, and the lost parts of those of former members |
 //! | `receipts` | the key with which this node signs receipts for verification results |
 //! | `retention` | proposing the deletion of old record versions |
+//! | `expiry` | proposing the deletion of guess budgets, consents and change requests |
 //! | `resident_index` | indexing the residents of records that predate cluster version 5 |
 //! | `encryption` | rewriting files with the active data key |
 //! | `scrub` | a slow scan for corrupt table files |
@@ -26,13 +31,18 @@
 pub(crate) mod archiving;
 pub(crate) mod audit_backlog;
 pub(crate) mod audit_copies;
+mod audit_coverage;
 pub(crate) mod audit_fetch;
+pub(crate) mod audit_health;
+pub(crate) mod audit_listing;
+pub(crate) mod audit_segments;
 pub(crate) mod audit_sync;
 mod certificates;
 mod diagnostics;
 pub(crate) mod disk_space;
 pub(crate) mod draining;
 pub(crate) mod encryption;
+pub(crate) mod expiry;
 pub(crate) mod fencing;
 pub(crate) mod memory;
 pub(crate) mod receipts;

@@ -1,8 +1,8 @@
 //! Creates the first node of a new cluster from a backup.
 //!
 //! 1. A marker file named `restoring` is created in the data directory. A node refuses to start while this file exists.
-//! 2. The database is restored from the backup as a snapshot, and the Raft log is set to start after that snapshot. The audit logs
-//!    of all nodes are restored as this node's copies. The id of the cluster that wrote the backup is recorded in the marker file.
+//! 2. The database is restored from the backup as a snapshot, and the Raft log is set to start after that snapshot. The tails of
+//!    all audit logs are restored as this node's copies. The id of the cluster that wrote the backup is recorded in the marker file.
 //! 3. The `IDENTITY` file is written, with that cluster's id and a new node id. The directory now looks like that of a stopped
 //!    member of the old cluster, which is what the next step expects.
 //! 4. The `recovery` module makes the node the only voter of a new cluster.
@@ -27,8 +27,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::raft::stores::StoreOpener;
 use crate::tasks::recovery::{self, HighWater, Recovered};
-use dancu_store::audit::Owner;
 use dancu_store::audit::archive::Archive as Copies;
+use dancu_store::audit::{Owner, tail_file_bytes};
 use dancu_store::backup::trail::{ClusterLogs, LaterWrites};
 use dancu_store::backup::{
     self, BackupError, Point, Progress, Restored, Since, Source, Target, TrailReport, Withdrawn,
@@ -307,7 +307,7 @@ async fn restored_trail(
     // The new node has no id yet, and all of these logs belong to other nodes.
     let owner = Owner { cluster_id: cluster.origin.clone(), node_id: 0 };
     let copies =
-        Copies::new_with(config.data_dir.clone(), owner, config.audit.segment_mb << 20, state.files());
+        Copies::new_with(config.data_dir.clone(), owner, tail_file_bytes(&config.audit), state.files());
     let (mut report, node_id) = backup::trail::restore(source, &cluster, &copies, progress).await?;
     let mut has_all_writes = true;
     // If the write logs have diverged, the newest one wins.

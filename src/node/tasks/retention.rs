@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use dancu_proto::cluster::Retention;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{CompactHistory, reply};
 use dancu_runtime::machine;
@@ -46,7 +47,9 @@ async fn enforce_retention(replica: Weak<Replica>, retention_ms: u64) {
     let mut pause = Duration::ZERO;
     while let Some(replica) = upgrade_after(&replica, pause).await {
         if agreed.is_none_or(|(_, asked)| asked.elapsed() > POLL_INTERVAL.1) {
-            agreed = agreed_period(&replica, retention_ms).await.map(|period| (period, Instant::now()));
+            agreed = agreed_period(&replica, retention_ms, |it| it.history_ms)
+                .await
+                .map(|period| (period, Instant::now()));
         }
         pause = match agreed {
             Some((period, _)) if step(&replica, period).await => PAUSE,
@@ -58,19 +61,19 @@ async fn enforce_retention(replica: Weak<Replica>, retention_ms: u64) {
     }
 }
 
-/// The longest retention period among the voters that respond. `None` if this node is not the leader, if no quorum responds, or
-/// if one of them keeps history forever. A voter of release 0.3.0 reports no period, and counts as agreeing.
-async fn agreed_period(replica: &Replica, own_ms: u64) -> Option<u64> {
+/// The longest retention period among the voters that respond, as `setting` selects it. `None` if this node is not the leader, if no
+/// quorum responds, or if one of them keeps the data forever. A voter of release 0.3.0 reports no period, and counts as agreeing.
+pub(super) async fn agreed_period(replica: &Replica, own: u64, setting: fn(Retention) -> u64) -> Option<u64> {
     if !replica.leads() {
         return None;
     }
     let asked = leader::others(&replica.raft).filter(|(_, voter)| *voter).map(|(member, _)| async move {
         let status = replica.calls.status(&member).await.ok()?;
-        Some((member.node_id, status.retention.map_or(own_ms, |retention| retention.history_ms)))
+        Some((member.node_id, status.retention.map_or(own, setting)))
     });
     let mut periods: BTreeMap<u64, u64> =
         futures::future::join_all(asked).await.into_iter().flatten().collect();
-    periods.insert(replica.identity.node_id, own_ms);
+    periods.insert(replica.identity.node_id, own);
     let has_quorum = leader::is_majority(&replica.raft, |id| periods.contains_key(id));
     periods.values().copied().max().filter(|_| has_quorum && periods.values().all(|period| *period > 0))
 }

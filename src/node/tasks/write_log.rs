@@ -1,7 +1,7 @@
 //! Maintains the write log, which is the audit log of applied writes (see `audit::writes`).
 //!
 //! A central node copies new records from its state every second, and before it answers a search. It signs checkpoints of its
-//! copy like those of its own log. The leader proposes the deletion of records that are past the retention period.
+//! copy like those of its own log. The leader proposes to delete the records whose segments have expired from the state too.
 //!
 //! The state and the audit files are used in separate blocking calls, so a hung audit disk never holds on to the state.
 
@@ -32,8 +32,9 @@ const DELETE_BYTES: usize = 256 << 10;
 /// Copies the records that this node has applied. Starts no further step after `deadline`.
 pub(super) async fn copy(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) -> Result<(), Error> {
     let recorded = replica.state.recorded_writes();
-    let copies = audit.clone();
-    let mut held = audit::blocking(move || copies.copied_writes()).await??;
+    let (copies, head) = (audit.clone(), replica.state.audit_head(WRITE_LOG)?);
+    let open = move || if head.end > 0 { copies.open_copy(WRITE_LOG, &head) } else { copies.copied_writes() };
+    let mut held = audit::blocking(open).await??;
     while held < recorded {
         // The last record of the copy is read too, to confirm that the new ones continue it.
         let (read, audit) = (read(replica, held.saturating_sub(1), COPY_BYTES).await?, audit.clone());
@@ -48,7 +49,7 @@ pub(super) async fn copy(replica: &Replica, audit: &Arc<Audit>, deadline: Instan
     Ok(())
 }
 
-async fn read(replica: &Replica, from: u64, max_bytes: usize) -> Result<WriteRecords, Error> {
+pub(super) async fn read(replica: &Replica, from: u64, max_bytes: usize) -> Result<WriteRecords, Error> {
     let state = replica.state.clone();
     Ok(machine::blocking(move || state.write_records(from, max_bytes)).await??)
 }
@@ -78,7 +79,8 @@ pub(super) async fn coverage(
     let looked = audit::blocking(move || {
         // An unusable copy is reported as empty.
         let Ok(before) = audit.revision_before_writes() else { return Ok((0, None)) };
-        audit.archive().index()?.next(WRITE_LOG).map(|held| (held, before))
+        let tail_first = audit.segments_of(WRITE_LOG).ok().flatten().map_or(0, |log| log.tail_first());
+        audit.archive().index()?.next(WRITE_LOG).map(|held| (held.max(tail_first), before))
     });
     let (held, before) = looked.await??;
     let after_revision = before.unwrap_or(revision).max(start.after_revision);
@@ -108,13 +110,13 @@ pub(super) async fn checkpoint(
     }
 }
 
-/// On the leader, deletes some records that are older than `retention_ms`, and that every voter has copied and signed. Returns true
-/// if it deleted any.
-pub(crate) async fn retain(replica: &Replica, retention_ms: u64) -> Result<bool, Error> {
+/// On the leader, deletes from the state some records before the position `expired` that every voter has copied and signed. Returns
+/// true if it deleted any.
+pub(crate) async fn retain(replica: &Replica, expired: u64) -> Result<bool, Error> {
     if !replica.leads() {
         return Ok(false);
     }
-    let mut end = replica.state.recorded_writes();
+    let mut end = replica.state.recorded_writes().min(expired);
     for voter in leader::voters(&replica.raft) {
         end = end.min(replica.state.write_log_checkpoint(voter)?.map_or(0, |signed| signed.size));
     }
@@ -122,9 +124,8 @@ pub(crate) async fn retain(replica: &Replica, retention_ms: u64) -> Result<bool,
     if end <= first {
         return Ok(false);
     }
-    let Some(now_ms) = replica.entry_time().await else { return Ok(false) };
     let oldest = read(replica, first, DELETE_BYTES).await?;
-    let write_log_start = start_after_retention(&oldest, now_ms.saturating_sub(retention_ms), end)?;
+    let write_log_start = start_after_retention(&oldest, end)?;
     if write_log_start.is_none() {
         return Ok(false);
     }

@@ -238,12 +238,15 @@ sections! {
         memtable_mb: usize = 32 => 1..=1 << 10,
         /// Cache of the newest log entries, for replication, in MiB. Default: 16.
         log_cache_mb: usize = 16 => 1..=1 << 16,
-        /// Rate at which the background scrub reads all table files to detect corruption, in MiB per second. 0 disables
-        /// it. The default covers 100 GiB in seven hours. Default: 4.
+        /// Rate at which the background scrub reads the table files, and the audit logs, to detect corruption, in MiB per
+        /// second. 0 disables it. The default covers 100 GiB in seven hours. Default: 4.
         scrub_mb_per_second: u32 = 4 => 0..=1 << 16,
         /// The log, `dancu cluster status` and the console report low disk space when less than this percentage of the data
         /// directory's disk is free. Default: 10.
         low_disk_percent: u32 = 10 => 1..=99,
+        /// How long a consent is retained after its original end, and a change request after it was closed, in days. The
+        /// longest period among the voters applies. 0 retains them forever. Default: 0.
+        closed_retention_days: u64 = 0 => 0..=36_500,
     }
 
     /// Encryption at rest. Without a key, files are stored unencrypted.
@@ -284,10 +287,10 @@ sections! {
         /// Record accesses in the audit log. Disable this only for benchmarks with synthetic data, because unrecorded
         /// accesses cannot be traced. Default: true.
         enabled: bool = true,
-        /// Maximum size of a segment file of the audit log, in MiB. Default: 64.
-        segment_mb: u64 = 64 => 1..=4096,
-        /// How long records are retained, in days. Only whole segments are deleted, and only after every central node
-        /// has fetched them. 0 retains records forever. Default: 0.
+        /// Size of the records that are sealed into one compressed segment, in MiB. Default: 16.
+        segment_mb: u64 = 16 => 1..=4096,
+        /// How long records are retained, in days. The longest period among the voters applies to all nodes. A provincial
+        /// node with a shorter one deletes its own copy earlier. 0 retains records forever. Default: 0.
         retention_days: u64 = 0 => 0..=36_500,
         /// Interval at which a node signs and replicates a checkpoint of new records, in milliseconds. Default: 10000.
         checkpoint_interval_ms: u64 = 10_000 => 100..=3_600_000,

@@ -65,6 +65,16 @@ pub struct NodeLabels {
     pub node: u64,
 }
 
+/// A problem of the cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
+#[non_exhaustive]
+pub struct ProblemLabels {
+    kind: &'static str,
+    severity: &'static str,
+    /// The name of the affected node; empty for the whole cluster.
+    node: String,
+}
+
 /// A listener: "peers" or "clients".
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 pub struct ListenerLabels {
@@ -202,6 +212,8 @@ metrics! {
     persons ("persons"): Gauge = Gauge::default();
     /// People whom this node can verify from memory.
     projection_people ("projection_people"): Gauge = Gauge::default();
+    /// If the projection has no room for some people, the bytes that it would need for all; otherwise 0.
+    projection_needed_bytes ("projection_needed_bytes"): Gauge = Gauge::default();
     /// Times that the projection differed from a record and was disabled. Verdicts may have been wrong until then.
     projection_mismatches_total ("projection_mismatches"): Counter = Counter::default();
     /// Memory of the projection, in bytes.
@@ -336,6 +348,9 @@ metrics! {
     /// Age in seconds of the oldest record of this node's audit log that no other voter has copied.
     audit_backlog_seconds ("audit_backlog_seconds"): Gauge = Gauge::default();
 
+    /// 1 for each problem that `dancu cluster status` shows. A node reports its own, and the leader those of all nodes.
+    problem ("problem"): Family<ProblemLabels, Gauge> = Family::default();
+
     /// Members that this node knows to write a backup, including members that are down. Voters know all of them.
     backup_nodes ("backup_nodes"): Gauge = Gauge::default();
     /// Last time at which the voters confirmed that everything is archived, in seconds since 1970; 0 if this node writes no
@@ -452,6 +467,15 @@ impl Metrics {
         self.lag.clear();
         for (node, lag) in lags {
             self.lag.get_or_create(&NodeLabels { node: *node }).set(*lag);
+        }
+    }
+
+    /// Replaces the problems, each of which is given by its kind, its severity and the name of its node.
+    #[doc(hidden)]
+    pub fn set_problems(&self, problems: impl IntoIterator<Item = (&'static str, &'static str, String)>) {
+        self.problem.clear();
+        for (kind, severity, node) in problems {
+            self.problem.get_or_create(&ProblemLabels { kind, severity, node }).set(1);
         }
     }
 

@@ -4,15 +4,16 @@
 //! A copy has the same records at the same positions as the original, and therefore the same Merkle tree. A central node extends
 //! a copy by fetching the records that follow the copy's last record. Every record is therefore stored exactly once, even if
 //! either node fails between fetches. The copy must match the originating node's *checkpoints*, which are signed statements of
-//! the size and Merkle root of its log.
+//! the size and Merkle root of its log. All this concerns the tail of a copy. Its older records are sealed, and may arrive in any order.
 
+mod indexing;
+mod repair;
 mod transfer;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 use dancu_encryption::Files;
@@ -21,26 +22,21 @@ use dancu_proto::registry::Checkpoint;
 use dancu_runtime::machine::now_ms;
 use parking_lot::Mutex;
 
+use self::indexing::add;
+pub(super) use self::indexing::{has_index, open_index};
 use super::checkpoint::{self, Kept};
 use super::error::AuditError;
 use super::log::disk::Disk;
 use super::log::segments::Segments;
 use super::log::{Owner, frame};
 use super::merkle::Frontier;
-use super::record::Outline;
-use super::{ClosedReason, ago, folder, logs, record};
+use super::{ClosedReason, folder, logs, record};
 pub use crate::storage::audit_index::RecordPosition;
-use crate::storage::audit_index::{AuditIndex, Rows};
+use crate::storage::audit_index::Rows;
+#[doc(hidden)]
+pub use crate::storage::audit_index::{AuditIndex, Candidates, Tag, Wanted};
 use crate::storage::error::StorageError;
 use crate::storage::files::remove;
-
-/// The directory of the index.
-const INDEX: &str = "seen";
-/// Index directories of older releases, which used other formats.
-const LEGACY_INDEXES: [&str; 2] = ["index", "places"];
-
-/// The number of bytes of records to index in one step.
-const STEP_BYTES: usize = 1 << 20;
 
 /// A copy, or the reason why it is unusable.
 type Opened = Result<Arc<Mutex<LogCopy>>, ClosedReason>;
@@ -199,7 +195,7 @@ impl Archive {
     }
 
     /// Appends framed records from a node's log, starting at position `from`. `known` is the size of the original log and
-    /// `last` is its newest checkpoint. Also indexes the records, unless the index is lagging behind `from`. Returns the size
+    /// `last` is its newest checkpoint. Also indexes the records. Returns the size
     /// of the copy. Blocks.
     ///
     /// # Errors
@@ -242,23 +238,49 @@ impl Archive {
         frames: &[u8],
         last: Option<&Checkpoint>,
     ) -> Result<u64, AuditError> {
+        let (held, rows) = self.change(node_id, |copy| copy.take(node_id, from, frames, last))?;
+        if !rows.is_empty() {
+            // Whatever the index lacks is added later.
+            drop(self.index().and_then(|index| index.add_range(node_id, &rows, from..held)));
+        }
+        Ok(held)
+    }
+
+    /// Changes a copy. After a failure, it accepts no further changes.
+    fn change<T>(
+        &self,
+        node_id: u64,
+        change: impl FnOnce(&mut LogCopy) -> Result<T, AuditError>,
+    ) -> Result<T, AuditError> {
         let copy = self.copy(node_id)?;
         let mut copy = copy.lock();
         if let Some(why) = &copy.bad {
             return Err(AuditError::Closed(why.reason.clone()));
         }
-        let taken = copy.take(node_id, from, frames, last);
-        let (held, rows) = taken.inspect_err(|error| {
+        change(&mut copy).inspect_err(|error| {
             let until = if error.is_full() { "there is disk space" } else { "the next start" };
             tracing::error!(node_id, %error, "fetching the audit log of a node is suspended until {until}");
             copy.bad = Some(ClosedReason { reason: error.to_string(), is_full: error.is_full() });
-        })?;
-        drop(copy);
-        let index = self.index()?;
-        if !rows.is_empty() && index.next(node_id)? == from {
-            index.add(node_id, &rows, held)?;
-        }
-        Ok(held)
+        })
+    }
+
+    /// Starts the next file of a copy's tail. Blocks.
+    pub(super) fn roll(&self, node_id: u64) -> Result<(), AuditError> {
+        self.change(node_id, |copy| Ok(copy.disk.roll()?))
+    }
+
+    /// Replaces a copy's tail with an empty one at a later position, unless it has grown beyond `size`. Blocks.
+    pub(super) fn restart_tail(&self, node_id: u64, size: u64, before: &Frontier) -> Result<(), AuditError> {
+        self.change(node_id, |copy| {
+            if copy.disk.segments().size() == size { copy.disk.restart_after(before) } else { Ok(()) }
+        })
+    }
+
+    /// Stores a verified checkpoint from a sealed segment, if the copy has no later one. Blocks.
+    pub(super) fn keep_checkpoint(&self, node_id: u64, checkpoint: &Checkpoint) -> Result<(), AuditError> {
+        let copy = self.copy(node_id)?;
+        let kept = &mut copy.lock().kept;
+        if kept.covered() < checkpoint.size { Ok(kept.add(checkpoint)?) } else { Ok(()) }
     }
 
     /// Starts an empty copy at position `first`, because the originating node has deleted the earlier records. `hashes` is the
@@ -283,94 +305,22 @@ impl Archive {
         Ok(remove(&folder(&self.data, node_id))?)
     }
 
-    /// Deletes the segments of a copy that contain only records before `position`. See [`super::Audit::retain`].
+    /// Deletes the segments of a copy that contain only records before `position`. Blocks.
     pub fn forget(&self, node_id: u64, position: u64) -> Result<u64, AuditError> {
         let copy = self.copy(node_id)?;
         let gone = copy.lock().disk.forget(position)?;
         Ok(gone)
     }
 
-    /// Drops index entries older than `retention`, if there is an index.
-    ///
-    /// # Errors
-    /// Disk failures.
-    pub fn forget_places(&self, retention: Duration) -> Result<(), StorageError> {
-        self.forget_places_before(ago(retention))
-    }
-
-    pub(super) fn forget_places_before(&self, time: SystemTime) -> Result<(), StorageError> {
-        if !self.data.join("audit").join(INDEX).exists() {
-            return Ok(());
-        }
-        let time_ms = time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-        self.index()?.forget(u64::try_from(time_ms).unwrap_or(0))
-    }
-
-    /// Returns the index, opening it on first use.
-    ///
-    /// # Errors
-    /// Disk failures.
-    pub fn index(&self) -> Result<Arc<AuditIndex>, StorageError> {
-        let mut index = self.index.lock();
-        if self.ended.load(Ordering::Acquire) {
-            return Err(StorageError::stopped("this node is stopping"));
-        }
-        if let Some(index) = &*index {
-            return Ok(index.clone());
-        }
-        let opened = Arc::new(open_index(&self.data, &self.files)?);
-        *index = Some(opened.clone());
-        Ok(opened)
-    }
-
-    /// Indexes the new records of a log. Blocks.
-    ///
-    /// # Errors
-    /// `Damaged` for a damaged record; disk failures.
-    pub fn index_new_records(&self, node_id: u64, segments: &Segments) -> Result<(), AuditError> {
-        let index = self.index()?;
-        loop {
-            let from = index.next(node_id)?;
-            let (mut rows, mut next) = (Rows::default(), from);
-            segments.visit(from, STEP_BYTES, |position, bytes| {
-                if let Ok(outline) = record::outline(bytes, node_id, position) {
-                    add(&mut rows, &outline, node_id, position);
-                }
-                next = position + 1;
-            })?;
-            if next == from {
-                return Ok(());
-            }
-            index.add(node_id, &rows, next)?;
-        }
-    }
-
     /// Closes the archive. All accepted records are already durable.
     pub fn close(&self) {
         self.ended.store(true, Ordering::Release);
         self.copies.lock().clear();
-        self.index.lock().take();
+        // The next start would otherwise read the logs again.
+        if let Some(Err(error)) = self.index.lock().take().map(|index| index.flush()) {
+            tracing::debug!(%error, "writing the end of the audit index failed");
+        }
     }
-}
-
-/// True if the data directory contains an index, in the current format or an older one.
-pub(super) fn has_index(data: &Path) -> bool {
-    LEGACY_INDEXES.iter().chain([&INDEX]).any(|name| data.join("audit").join(name).exists())
-}
-
-/// Opens or creates the index, and deletes those in older formats.
-pub(super) fn open_index(data: &Path, files: &Files) -> Result<AuditIndex, StorageError> {
-    let audit = data.join("audit");
-    for earlier in LEGACY_INDEXES {
-        // The index can be rebuilt from the logs. An old one is in plaintext, so it must not stay behind unnoticed.
-        remove(&audit.join(earlier))?;
-    }
-    AuditIndex::open_with(&audit.join(INDEX), files)
-}
-
-/// Adds the index rows of a record.
-fn add(rows: &mut Rows, outline: &Outline, node_id: u64, position: u64) {
-    rows.add(RecordPosition { time_ms: outline.time_ms, node_id, position }, outline.uids());
 }
 
 impl LogCopy {
@@ -398,9 +348,13 @@ impl LogCopy {
             }
             self.disk.append(frames)?;
         }
-        let size = self.disk.segments().size();
+        let (log, size) = (self.disk.segments(), self.disk.segments().size());
         if let Some(last) = last.filter(|last| self.kept.covered() < last.size && last.size <= size) {
-            let root = self.disk.segments().tree.frontier(last.size)?.root();
+            let root = match log.tree.frontier(last.size) {
+                // The sealed segment with those records has not arrived yet.
+                Err(_) if last.size < log.tail_first() => return Ok((size, rows)),
+                frontier => frontier?.root(),
+            };
             if checkpoint::root(last) != Some(root) || !checkpoint::is_signed(last) {
                 let what = format!("the first {} records differ from those that it signed", last.size);
                 return Err(AuditError::Closed(what));
@@ -423,46 +377,6 @@ mod tests {
     fn numbered(position: u64, uid: u64) -> Vec<u8> {
         let persons = vec![AccessedPerson { uid, merged_from: 99, ..AccessedPerson::default() }];
         codec::encode(&AccessRecord { node_id: 2, position, time_ms: 5, persons, ..AccessRecord::default() })
-    }
-
-    #[test]
-    fn index_of_an_earlier_version_is_replaced() {
-        let data = tempfile::tempdir().unwrap();
-        let audit = data.path().join("audit");
-        LEGACY_INDEXES.iter().for_each(|earlier| std::fs::create_dir_all(audit.join(earlier)).unwrap());
-        let owner = Owner { cluster_id: "a-cluster".to_owned(), node_id: 1 };
-        Archive::new(data.path().to_owned(), owner, 1_000).index().unwrap();
-        let left: Vec<_> =
-            std::fs::read_dir(&audit).unwrap().map(|entry| entry.unwrap().file_name()).collect();
-        assert_eq!(left, [INDEX]);
-    }
-
-    #[test]
-    fn failure_to_delete_an_old_index_is_reported() {
-        for earlier in LEGACY_INDEXES {
-            // Permissions cannot stop the root user, so the path is made too long for the system instead. It has just enough room
-            // for the shorter name of the current index.
-            let root = tempfile::tempdir().unwrap();
-            let mut data = root.path().to_owned();
-            let length = 4_096 - "/audit/".len() - earlier.len();
-            while data.as_os_str().len() < length {
-                let left = length - data.as_os_str().len();
-                data.push("d".repeat(if left > 250 { 200 } else { left - 1 }));
-            }
-            std::fs::create_dir_all(data.join("audit")).unwrap();
-            let error = open_index(&data, &Files::default()).err().unwrap().to_string();
-            assert!(error.contains(&format!("audit/{earlier}")), "{error}");
-        }
-    }
-
-    #[test]
-    fn old_index_is_deleted_even_if_it_is_a_file() {
-        let data = tempfile::tempdir().unwrap();
-        let old = data.path().join("audit").join(LEGACY_INDEXES[0]);
-        std::fs::create_dir_all(data.path().join("audit")).unwrap();
-        std::fs::write(&old, "plaintext").unwrap();
-        open_index(data.path(), &Files::default()).unwrap();
-        assert!(!old.exists());
     }
 
     #[test]

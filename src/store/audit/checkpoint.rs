@@ -42,7 +42,7 @@ use crate::storage::files::write_atomically;
 
 /// The file of the signing key.
 pub(super) const KEY: &str = "key";
-const FILE: &str = "checkpoints";
+pub(super) const FILE: &str = "checkpoints";
 
 /// A node's signing key.
 pub struct Key(Ed25519KeyPair);
@@ -186,9 +186,21 @@ impl Kept {
 
     /// Deletes every second checkpoint, but not the last.
     fn thin_out(&self) -> Result<(), StorageError> {
+        self.replace(read(&self.path)?.0.iter().rev().step_by(2).rev())
+    }
+
+    /// Deletes the checkpoints of at most `size` records, which sealed segments have, but not the last.
+    pub(super) fn forget(&self, size: u64) -> Result<(), StorageError> {
         let (all, _) = read(&self.path)?;
+        match all.iter().take_while(|it| it.size <= size).count().min(all.len().saturating_sub(1)) {
+            0 => Ok(()),
+            sealed => self.replace(all[sealed..].iter()),
+        }
+    }
+
+    fn replace<'a>(&self, kept: impl Iterator<Item = &'a Checkpoint>) -> Result<(), StorageError> {
         let mut bytes = Vec::new();
-        all.iter().rev().step_by(2).rev().for_each(|checkpoint| put(&mut bytes, checkpoint));
+        kept.for_each(|checkpoint| put(&mut bytes, checkpoint));
         write_atomically(&self.path, &bytes)
     }
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use dancu_proto::store::AuditExcerpt;
 
 use super::log::{Owner, frame};
-use super::merkle::Frontier;
+use super::merkle::{self, Frontier};
 use super::verify::{Bad, Check};
 
 /// The summary of a valid excerpt.
@@ -34,6 +34,67 @@ pub(super) fn frames_from(excerpt: &AuditExcerpt, position: u64) -> Bytes {
     let earlier = (excerpt.first..position).zip(frame::split(&excerpt.frames));
     let skipped: usize = earlier.map(|(_, frame)| frame::HEAD + frame.record().len()).sum();
     excerpt.frames.slice(skipped.min(excerpt.frames.len())..)
+}
+
+/// Cuts a long excerpt into short ones, fastest in ascending order.
+pub(crate) struct Slices {
+    whole: AuditExcerpt,
+    end: u64,
+    before: Frontier,
+    /// The frontier after the last slice, and the offset of the next frame.
+    reached: (Frontier, usize),
+}
+
+impl Slices {
+    /// Returns `None` if the excerpt's frontier is invalid.
+    pub fn of(whole: AuditExcerpt) -> Option<Self> {
+        let before = Frontier::read(whole.first, &whole.frontier).filter(|tree| tree.size() < 1 << 53)?;
+        Some(Self { end: end(&whole), whole, reached: (before.clone(), 0), before })
+    }
+
+    pub fn records(&self) -> std::ops::Range<u64> {
+        self.whole.first..self.end
+    }
+
+    /// About `max_bytes` of records from a position on; `None` if the excerpt lacks it.
+    pub fn from(&mut self, first: u64, max_bytes: usize) -> Option<AuditExcerpt> {
+        if !self.records().contains(&first) {
+            return None;
+        }
+        if first < self.reached.0.size() {
+            self.reached = (self.before.clone(), 0);
+        }
+        self.advance(|position, _| position < first);
+        let (frontier, start) = (self.reached.0.to_bytes(), self.reached.1);
+        self.advance(|position, offset| position == first || offset - start < max_bytes);
+        let (among, end) = (first + 1..=self.reached.0.size(), self.reached.1.min(self.whole.frames.len()));
+        Some(AuditExcerpt {
+            cluster_id: self.whole.cluster_id.clone(),
+            node_id: self.whole.node_id,
+            first,
+            frontier,
+            frames: self.whole.frames.slice(start..end),
+            checkpoints: self
+                .whole
+                .checkpoints
+                .iter()
+                .filter(|it| among.contains(&it.size))
+                .cloned()
+                .collect(),
+        })
+    }
+
+    /// Passes records while `wants` accepts their position and offset.
+    fn advance(&mut self, wants: impl Fn(u64, usize) -> bool) {
+        let (tree, offset) = &mut self.reached;
+        for frame in frame::split(self.whole.frames.get(*offset..).unwrap_or_default()) {
+            if !wants(tree.size(), *offset) {
+                return;
+            }
+            tree.push(merkle::leaf(frame.record()), |_| ());
+            *offset += frame::HEAD + frame.record().len();
+        }
+    }
 }
 
 /// Verifies an excerpt of `owner`'s log. If `key` is not empty, it is the only accepted signer. `held` is the frontier of the

@@ -53,6 +53,12 @@ pub fn remaining(recorded: &[AuditGap], present: Present, committed: Option<&Che
     recorded.iter().rfind(is_before).cloned().into_iter().chain(after).collect()
 }
 
+/// A time by another node's clock, or 0 if it is far in the future. A gap that began then would be missing from today's searches.
+pub(crate) fn credible(time_ms: u64, now_ms: u64) -> u64 {
+    const TOLERANCE_MS: u64 = 3_600_000;
+    if time_ms <= now_ms.saturating_add(TOLERANCE_MS) { time_ms } else { 0 }
+}
+
 /// True if a gap may contain records of the period `from_ms..until_ms`. An `until_ms` of 0 means no end.
 pub fn overlaps(gap: &AuditGap, from_ms: u64, until_ms: u64) -> bool {
     from_ms <= gap.until_ms && (until_ms == 0 || gap.from_ms < until_ms)

@@ -12,7 +12,9 @@
 //! | module | responsibility |
 //! |---|---|
 //! | `record` | the encoding of a record |
-//! | `log` | a log on disk |
+//! | `log` | a log on disk, and appending to its tail |
+//! | `sealed` | the compressed, immutable segments that hold all older records |
+//! | `sealing` | moving records from the tail into those segments, as the replicated catalog says |
 //! | `merkle` | the Merkle tree over a log's records, and its proofs (RFC 9162) |
 //! | `checkpoint` | signed root hashes of a log, and the node's signing key |
 //! | `note` | checkpoints in the format that independent cosigning services (witnesses) use |
@@ -52,6 +54,10 @@ pub mod merkle;
 pub mod note;
 pub mod record;
 #[doc(hidden)]
+pub mod sealed;
+#[doc(hidden)]
+pub mod sealing;
+#[doc(hidden)]
 pub mod stale;
 #[cfg(test)]
 mod tests;
@@ -63,7 +69,7 @@ use parking_lot::{Mutex, RwLock};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use self::archive::Archive;
 use self::checkpoint::{Kept, Key};
@@ -72,6 +78,8 @@ use self::log::segments::Segment;
 pub use self::log::segments::Segments;
 pub use self::log::{Log, Owner};
 use crate::storage::error::StorageError;
+#[doc(hidden)]
+pub use crate::storage::ranges::Ranges;
 use dancu_encryption::Files;
 use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::{AccessRecord, Checkpoint};
@@ -91,7 +99,9 @@ static THREADS: Semaphore = Semaphore::const_new(64);
 pub struct Audit {
     data: PathBuf,
     owner: Owner,
+    /// The size of the records in a sealed segment.
     segment_bytes: u64,
+    tail_file_bytes: u64,
     files: Files,
     metrics: Arc<Metrics>,
     own: RwLock<Opened>,
@@ -100,8 +110,10 @@ pub struct Audit {
     fetched: Mutex<BTreeMap<u64, u64>>,
     /// Locked while the log is being reopened. Set to true when the node stops.
     ended: Mutex<bool>,
-    /// Locked while old segments are being deleted or rewritten.
+    /// Locked while old files are being deleted, sealed or rewritten.
     replacing: Mutex<()>,
+    /// The files that remain to be rewritten with the active data key, as of the last listing.
+    stale: Mutex<Vec<(u64, PathBuf)>>,
 }
 
 /// This node's log, or the reason why there is none.
@@ -143,9 +155,10 @@ pub fn folder(data: &Path, node_id: u64) -> PathBuf {
     data.join("audit").join(node_id.to_string())
 }
 
-/// A time by this machine's clock.
-fn ago(age: Duration) -> SystemTime {
-    UNIX_EPOCH + Duration::from_millis(now_ms() + 1).saturating_sub(age)
+/// The size at which a log's tail starts its next file. Only whole files leave the tail, so they are smaller than a sealed segment.
+#[doc(hidden)]
+pub fn tail_file_bytes(config: &AuditConfig) -> u64 {
+    (config.segment_mb << 20) / 4
 }
 
 /// The ids of the nodes whose logs are in the data directory, in ascending order.
@@ -202,18 +215,20 @@ impl Audit {
         if let Err(error) = stale::remove_leftovers(data) {
             tracing::warn!(%error, "removing the temporary files of the audit logs failed");
         }
-        let segment_bytes = config.segment_mb << 20;
+        let tail_file_bytes = tail_file_bytes(config);
         let audit = Self {
             data: data.to_owned(),
-            archive: Archive::new_with(data.to_owned(), owner.clone(), segment_bytes, files),
+            archive: Archive::new_with(data.to_owned(), owner.clone(), tail_file_bytes, files),
             owner,
-            segment_bytes,
+            segment_bytes: config.segment_mb << 20,
+            tail_file_bytes,
             files: files.clone(),
             metrics: metrics.clone(),
             own: RwLock::new(Err(ClosedReason { reason: "it is being opened".to_owned(), is_full: false })),
             fetched: Mutex::default(),
             ended: Mutex::new(false),
             replacing: Mutex::default(),
+            stale: Mutex::default(),
         };
         audit.put(audit.open_own(None));
         audit
@@ -225,7 +240,7 @@ impl Audit {
         let log = Arc::new(Log::open_with(
             &folder,
             &self.owner,
-            self.segment_bytes,
+            self.tail_file_bytes,
             self.metrics.clone(),
             &self.files,
         )?);
@@ -332,11 +347,20 @@ impl Audit {
     /// # Errors
     /// See [`Archive::index_new_records`].
     pub fn index_new_records(&self) -> Result<(), AuditError> {
+        self.index_some_records(usize::MAX)
+    }
+
+    /// Like [`Audit::index_new_records`], for at most about `max_bytes` of each log.
+    ///
+    /// # Errors
+    /// See [`Archive::index_new_records`].
+    #[doc(hidden)]
+    pub fn index_some_records(&self, max_bytes: usize) -> Result<(), AuditError> {
         let mut outcome = Ok(());
         for node_id in self.archive.nodes()?.into_iter().chain([self.owner.node_id, WRITE_LOG]) {
             // A damaged log must not prevent indexing the others.
             let gone_through = self.segments_of(node_id).and_then(|segments| match segments {
-                Some(segments) => self.archive.index_new_records(node_id, &segments),
+                Some(segments) => self.archive.index_some_records(node_id, &segments, max_bytes),
                 None => Ok(()),
             });
             outcome = outcome.and(gone_through);
@@ -356,32 +380,29 @@ impl Audit {
         centrals.iter().filter_map(|central| fetched.get(central).copied()).max()
     }
 
-    /// Like [`Audit::retain_since`], for the segments that were last written more than `retention` ago by this machine's clock.
-    ///
-    /// # Errors
-    /// Disk failures.
-    pub fn retain(&self, retention: Duration, centrals: &[u64]) -> Result<(), AuditError> {
-        self.retain_since(ago(retention), centrals)
+    /// The number of records of this node's log that all other `centrals` have reported as stored since this node started.
+    #[doc(hidden)]
+    pub fn fetched_by_all(&self, centrals: &[u64]) -> u64 {
+        let (fetched, others) =
+            (self.fetched.lock(), centrals.iter().filter(|id| **id != self.owner.node_id));
+        others.map(|id| fetched.get(id).copied().unwrap_or(0)).min().unwrap_or(u64::MAX)
     }
 
-    /// Deletes segments that were last written before `since`. From this node's own log, it deletes only records that all `centrals`
-    /// have reported as fetched since this node started. Does nothing while a segment is being rewritten. Blocks.
+    /// Deletes the files of the tails that were last written more than `retention` ago by this machine's clock. From this node's own
+    /// log, it deletes only records that all `centrals` have. Does nothing while a file is being rewritten. Blocks.
     ///
     /// # Errors
     /// Disk failures.
-    #[doc(hidden)]
-    pub fn retain_since(&self, since: SystemTime, centrals: &[u64]) -> Result<(), AuditError> {
+    #[deprecated(note = "a node deletes records when the replicated catalog says that they have expired")]
+    pub fn retain(&self, retention: Duration, centrals: &[u64]) -> Result<(), AuditError> {
         let Some(_deleting) = self.replacing.try_lock() else { return Ok(()) };
         let before = |segments: &Segments| {
-            let old = |file: &Segment| file.written_at().is_some_and(|at| at < since);
+            let old = |file: &Segment| file.age().is_some_and(|age| age >= retention);
             let files = segments.files();
             files.iter().find(|file| !old(file)).or(files.last()).map_or(0, |first| first.first)
         };
         if let Ok(log) = self.log() {
-            let fetched = self.fetched.lock().clone();
-            let others = centrals.iter().filter(|id| **id != self.owner.node_id);
-            let safe = others.map(|id| fetched.get(id).copied().unwrap_or(0)).min().unwrap_or(u64::MAX);
-            log.forget(before(log.segments()).min(safe))?;
+            log.forget(before(log.segments()).min(self.fetched_by_all(centrals)))?;
         }
         let mut outcome = Ok(());
         for node_id in self.archive.nodes()?.into_iter().chain([WRITE_LOG]) {
@@ -392,7 +413,7 @@ impl Audit {
             });
             outcome = outcome.and(forgotten);
         }
-        outcome.and(self.archive.forget_places_before(since).map_err(AuditError::from))
+        outcome.and(self.archive.forget_places(retention).map_err(AuditError::from))
     }
 
     /// Signs a checkpoint of this node's log, unless `last` covers all of it. Blocks.

@@ -4,6 +4,7 @@
 use dancu_proto::registry::AccessRecord;
 use prost::Message;
 
+use crate::storage::audit_index::Tag;
 use crate::storage::codec;
 
 /// Decodes a record at a position of a node's log.
@@ -27,8 +28,26 @@ pub struct Outline {
     /// The time of the access, in milliseconds since 1970.
     #[prost(uint64, tag = "3")]
     pub time_ms: u64,
+    #[prost(string, tag = "4")]
+    method: String,
+    #[prost(message, optional, tag = "5")]
+    context: Option<OutlinedContext>,
     #[prost(message, repeated, tag = "6")]
     persons: Vec<OutlinedPerson>,
+    #[prost(uint32, tag = "11")]
+    code: u32,
+    #[prost(string, tag = "14")]
+    caller: String,
+}
+
+#[derive(Clone, PartialEq, Message)]
+struct OutlinedContext {
+    #[prost(string, tag = "1")]
+    request_id: String,
+    #[prost(string, tag = "2")]
+    agency_id: String,
+    #[prost(string, tag = "3")]
+    officer_id: String,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -37,6 +56,20 @@ struct OutlinedPerson {
     uid: u64,
     #[prost(uint64, tag = "2")]
     merged_from: u64,
+    #[prost(bool, tag = "7")]
+    through_protection: bool,
+}
+
+/// Separates an agency from its gateway in the caller of a record.
+#[doc(hidden)]
+pub const VIA_GATEWAY: &str = " via gateway ";
+
+/// The agencies to which an access counts. The context of a denied request may name any agency, so the authenticated caller decides if
+/// it is an agency.
+#[doc(hidden)]
+pub fn agencies<'a>(caller: &'a str, stated: &'a str) -> impl Iterator<Item = &'a str> {
+    let proven = caller.strip_prefix("agency ");
+    proven.into_iter().flat_map(|ids| ids.split(VIA_GATEWAY)).chain(proven.is_none().then_some(stated))
 }
 
 impl Outline {
@@ -44,6 +77,20 @@ impl Outline {
     pub fn uids(&self) -> impl Iterator<Item = u64> {
         let both = self.persons.iter().flat_map(|person| [person.uid, person.merged_from]);
         both.filter(|uid| *uid != 0)
+    }
+
+    /// The properties by which a search can select the record.
+    pub(super) fn tags(&self) -> impl Iterator<Item = Tag<'_>> {
+        let [request, agency, officer] = self
+            .context
+            .as_ref()
+            .map_or([""; 3], |it| [&it.request_id, &it.agency_id, &it.officer_id].map(String::as_str));
+        let flags = [
+            (self.code != 0).then_some(Tag::Refused),
+            self.persons.iter().any(|person| person.through_protection).then_some(Tag::ThroughProtection),
+        ];
+        let texts = [Tag::Method(&self.method), Tag::Officer(officer), Tag::Request(request)];
+        agencies(&self.caller, agency).map(Tag::Agency).chain(texts).chain(flags.into_iter().flatten())
     }
 }
 

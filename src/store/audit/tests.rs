@@ -236,6 +236,7 @@ async fn log_closed_by_a_full_disk_is_reopened() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[expect(deprecated)]
 async fn old_records_are_deleted_once_all_central_nodes_have_them() {
     let data = tempfile::tempdir().unwrap();
     // Every batch starts a new segment.

@@ -2,7 +2,7 @@
 //! *checkpoints*, in which the node has signed the log's size and Merkle root.
 //!
 //! - Each record must be intact, come from the node that owns the log, contain its own position, and match its hash in the tree.
-//!   Otherwise that record is reported.
+//!   Otherwise that record is reported. A sealed segment has no such hashes, so its damage is reported by block.
 //! - Each checkpoint must have a valid signature, and its root must match the records that it covers. Otherwise the first record
 //!   after the last good checkpoint is reported.
 //! - The log must have at least as many records as were acknowledged or signed. Otherwise the first missing record is reported.
@@ -22,6 +22,7 @@ use super::log::mark::Mark;
 use super::log::segments::{self, Head, Segment};
 use super::log::tree::Tree;
 use super::merkle::{self, Frontier, Hash};
+use super::sealed::{self, Block, SealedSegments};
 use super::{checkpoint, record};
 use crate::storage::error::StorageError;
 
@@ -193,17 +194,26 @@ pub fn folder_with(
         )));
     };
     let Some(first) = firsts.first() else { return Ok(Err(Bad::at(0, "all files of records are missing"))) };
-    let first = *first;
-    let Head { owner, before } = match Segment::new_with(folder, first, files).head() {
+    let Head { owner, mut before } = match Segment::new_with(folder, *first, files).head() {
         Ok(head) => head,
         Err(error) => return bad(error),
     };
+    let sealed = SealedSegments::open(folder, files)?;
+    let first = sealed.first().map_or(*first, |sealed| sealed.min(*first));
+    match sealed.block(first) {
+        Ok(block) => before = block.map_or(before, |block| block.before),
+        Err(error) => return Ok(Err(unreadable(first, &error))),
+    }
     let kept = checkpoint::kept(folder)?;
     let kept: VecDeque<_> = kept.into_iter().filter(|kept| kept.size > first).collect();
     let check = Check::new(owner, before, key);
     let mut walk =
         Walk { folder, files, tree: Tree::read_only(folder)?, kept, acknowledged: mark.promise().0, check };
-    for (number, file) in firsts.iter().enumerate() {
+    if let Err(bad) = walk.sealed(&sealed) {
+        return Ok(Err(bad));
+    }
+    let pending = firsts.partition_point(|first| *first <= walk.check.next()).saturating_sub(1);
+    for (number, file) in firsts.iter().enumerate().skip(pending) {
         match walk.file(*file, firsts.get(number + 1).copied()) {
             Ok(Ok(())) => {}
             Ok(Err(bad)) => return Ok(Err(bad)),
@@ -220,6 +230,10 @@ pub fn folder_with(
         return Ok(Err(Bad::at(found, detail)));
     }
     Ok(Ok(walk.check.report()))
+}
+
+fn unreadable(position: u64, error: &StorageError) -> Bad {
+    Bad::at(position, format!("its sealed segment is unreadable: {}", sealed::cause(error)))
 }
 
 /// Distinguishes a bad record from a disk failure.
@@ -246,14 +260,46 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
+    /// Verifies the sealed segments, as far as they continue the records so far.
+    fn sealed(&mut self, sealed: &SealedSegments) -> Result<(), Bad> {
+        loop {
+            let position = self.check.next();
+            let Some(block) = sealed.block(position).map_err(|error| unreadable(position, &error))? else {
+                return Ok(());
+            };
+            self.block(&block)?;
+        }
+    }
+
+    fn block(&mut self, block: &Block) -> Result<(), Bad> {
+        let from = self.check.next();
+        if block.frontier(from) != self.check.tree {
+            return Err(Bad::at(
+                self.check.covered,
+                format!("record {from} does not follow from the records before it"),
+            ));
+        }
+        for checkpoint in block.checkpoints.iter().filter(|checkpoint| checkpoint.size > from) {
+            if let Err(at) = self.kept.binary_search_by_key(&checkpoint.size, |kept| kept.size) {
+                self.kept.insert(at, checkpoint.clone());
+            }
+        }
+        for (_, record) in block.numbered().skip_while(|(position, _)| *position < from) {
+            self.check.record(record)?;
+            self.checkpoints()?;
+        }
+        Ok(())
+    }
+
+    /// Verifies a file of the tail, from the first record that has not been verified yet.
     fn file(&mut self, first: u64, next: Option<u64>) -> Result<Result<(), Bad>, AuditError> {
         let position = self.check.next();
-        if first != position {
+        if first > position {
             return Ok(Err(Bad::at(position, format!("the next file starts with record {first}"))));
         }
         let segment = Segment::new_with(self.folder, first, self.files);
         let Head { owner, before } = segment.head()?;
-        if before != self.check.tree || owner != self.check.owner {
+        if (first == position && before != self.check.tree) || owner != self.check.owner {
             return Ok(Err(Bad::at(
                 self.check.covered,
                 format!(
@@ -264,7 +310,7 @@ impl Walk<'_> {
         }
         let end = next.unwrap_or(u64::MAX);
         let mut outcome = Ok(());
-        let visited = segment.visit(first, end, |_, bytes| {
+        let visited = segment.visit(position, end, |_, bytes| {
             outcome = self.record(bytes);
             outcome.is_ok()
         });
@@ -287,6 +333,11 @@ impl Walk<'_> {
         if position < self.acknowledged && kept != Some(merkle::leaf(bytes)) {
             return Err(Bad::at(position, "its hash differs from the one stored when it was written"));
         }
+        self.checkpoints()
+    }
+
+    /// Verifies the checkpoints of the records so far.
+    fn checkpoints(&mut self) -> Result<(), Bad> {
         while let Some(next) = self.kept.front().filter(|next| next.size <= self.check.next()) {
             self.check.checkpoint(next)?;
             self.kept.pop_front();

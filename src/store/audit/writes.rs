@@ -12,7 +12,7 @@
 
 use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::{AccessRecord, Checkpoint};
-use dancu_proto::store::WriteLogStart;
+use dancu_proto::store::{AuditExcerpt, WriteLogStart};
 use dancu_runtime::machine::now_ms;
 
 use super::log::frame;
@@ -43,7 +43,7 @@ impl Audit {
         let held = copy.as_ref().map_or(0, |segments| segments.size());
         let (known, new) = records.split_at(records.partition_point(|(position, _)| *position < held));
         if let (Some(copy), Some((position, bytes))) = (&copy, known.last())
-            && *position >= copy.first()
+            && *position >= copy.tail_first()
             && copy.tree.subtree(0, *position)? != merkle::leaf(bytes)
         {
             return Err(differs(&format!("record {position} differs from the one in the registry")));
@@ -54,13 +54,37 @@ impl Audit {
         self.archive.take(WRITE_LOG, *from, &frames, from + new.len() as u64, None)
     }
 
+    /// Turns records from the state into an excerpt, from which a sealed segment of the copy can be built. Blocks.
+    #[doc(hidden)]
+    pub fn excerpt_of_writes(
+        &self,
+        WriteRecords { records, start }: &WriteRecords,
+    ) -> Result<AuditExcerpt, AuditError> {
+        let first = records.first().map_or(start.first, |(position, _)| *position);
+        let mut frames = Vec::new();
+        records
+            .iter()
+            .for_each(|(_, bytes)| frame::put(&mut frames, |frames| frames.extend_from_slice(bytes)));
+        // Only the frontier at the start of a segment is used. The previous segment gives it, unless that has expired.
+        let before = self.existing(WRITE_LOG)?.tree.frontier(first);
+        let frontier =
+            if first == start.first { start.frontier.clone() } else { before.unwrap_or_default().to_bytes() };
+        Ok(AuditExcerpt {
+            node_id: WRITE_LOG,
+            first,
+            frontier,
+            frames: frames.into(),
+            ..AuditExcerpt::default()
+        })
+    }
+
     /// Signs a checkpoint of the copy, unless `last` covers all of it. `last` is this node's checkpoint that the cluster has
     /// accepted. Blocks.
     #[doc(hidden)]
     pub fn sign_writes(&self, last: Option<&Checkpoint>) -> Result<Option<Checkpoint>, AuditError> {
         let Some(copy) = self.archive.segments(WRITE_LOG)? else { return Ok(None) };
         let size = copy.size();
-        if let Some(last) = last.filter(|last| (copy.first()..=size).contains(&last.size))
+        if let Some(last) = last.filter(|last| (copy.tail_first()..=size).contains(&last.size))
             && Some(copy.tree.frontier(last.size)?.root()) != checkpoint::root(last)
         {
             return Err(differs(&format!(
@@ -83,7 +107,8 @@ impl Audit {
     #[doc(hidden)]
     pub fn revision_before_writes(&self) -> Result<Option<u64>, AuditError> {
         let Some(copy) = self.archive.segments(WRITE_LOG)? else { return Ok(None) };
-        let Some((position, bytes)) = copy.read(copy.first(), 0)?.pop() else { return Ok(None) };
+        let first = copy.held().next(0).map_or(u64::MAX, |held| held.start);
+        let Some((position, bytes)) = copy.read(first, 0)?.pop() else { return Ok(None) };
         let oldest = decode(&bytes, position)?;
         let created =
             oldest.persons.iter().filter_map(|person| person.write.as_ref()?.revision.checked_sub(1));
@@ -91,20 +116,16 @@ impl Audit {
     }
 }
 
-/// The start of the write log after the deletion of its oldest records, which `read` must begin with. Only records from before
-/// `before_ms` and before the position `end` are deleted. Returns `None` if there are none.
-pub fn start_after_retention(
-    read: &WriteRecords,
-    before_ms: u64,
-    end: u64,
-) -> Result<Option<WriteLogStart>, AuditError> {
+/// The start of the write log after the deletion of its oldest records, which `read` must begin with. Only records before
+/// the position `end` are deleted. Returns `None` if there are none.
+pub fn start_after_retention(read: &WriteRecords, end: u64) -> Result<Option<WriteLogStart>, AuditError> {
     let tree = Frontier::read(read.start.first, &read.start.frontier);
     let mut tree =
         tree.ok_or_else(|| AuditError::Closed("the start of the write log is invalid".to_owned()))?;
     let mut after_revision = None;
     for (position, bytes) in &read.records {
         let oldest = decode(bytes, *position)?;
-        if *position != tree.size() || *position >= end || oldest.time_ms >= before_ms {
+        if *position != tree.size() || *position >= end {
             break;
         }
         tree.push(merkle::leaf(bytes), |_| ());
@@ -123,7 +144,7 @@ fn decode(bytes: &[u8], position: u64) -> Result<AccessRecord, AuditError> {
 
 fn differs(how: &str) -> AuditError {
     AuditError::Closed(format!(
-        "this node's copy of the write log is wrong: {how}. Stop the node, move the directories audit/{WRITE_LOG} and audit/seen \
+        "this node's copy of the write log is wrong: {how}. Stop the node, move the directories audit/{WRITE_LOG} and audit/lookup \
          out of its data directory, and keep them as evidence. The node rebuilds both when it starts"
     ))
 }
@@ -179,9 +200,8 @@ mod tests {
         assert_eq!(first.revision_before_writes().unwrap(), Some(100));
         assert!(first.archive().nodes().unwrap().is_empty());
 
-        assert_eq!(start_after_retention(&rows(0..20, 1), 0, 20).unwrap(), None);
-        assert_eq!(start_after_retention(&rows(0..20, 1), 15, 4).unwrap().unwrap().first, 4);
-        let start = start_after_retention(&rows(0..20, 1), 11, 20).unwrap().unwrap();
+        assert_eq!(start_after_retention(&rows(0..20, 1), 0).unwrap(), None);
+        let start = start_after_retention(&rows(0..20, 1), 11).unwrap().unwrap();
         assert_eq!((start.first, start.after_revision), (11, 111));
         for (data, held) in [(late, 0), (lagging, 5)] {
             let audit = open(data.path(), 2);

@@ -187,13 +187,12 @@ impl Archive {
     /// # Errors
     /// `Store`.
     pub async fn all(place: &Place) -> Result<Vec<Self>, BackupError> {
-        let folders = place.folders().await?;
-        let archive = |name: &String| {
+        let archive = |(name, place): (String, Place)| {
             let (cluster_id, key_id) = name.rsplit_once('.')?;
             let (cluster_id, key_id) = (cluster_id.to_owned(), key_id.to_owned());
-            Some(Self { cluster_id, key_id, place: place.folder(name) })
+            Some(Self { cluster_id, key_id, place })
         };
-        Ok(folders.iter().filter_map(archive).collect())
+        Ok(place.subfolders().await?.into_iter().filter_map(archive).collect())
     }
 
     /// The location of the archive's objects.

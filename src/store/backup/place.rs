@@ -65,6 +65,8 @@ pub struct Place {
     path: Option<PathBuf>,
     /// The directory whose marker is checked before each write.
     marked: Option<Arc<Place>>,
+    /// The place that release 0.5.0 and earlier used for this location, if it is another one. They percent-encoded the prefix.
+    encoded: Option<Arc<Place>>,
 }
 
 impl Place {
@@ -79,8 +81,7 @@ impl Place {
         match to.split_once("://") {
             Some(("s3", path)) => {
                 let (bucket, folder) = path.split_once('/').unwrap_or((path, ""));
-                let store = PrefixStore::new(s3::open(bucket).map_err(unusable)?, folder);
-                return Ok(Self::new(Arc::new(store), to));
+                return Ok(Self::in_bucket(Arc::new(s3::open(bucket).map_err(unusable)?), folder, to));
             }
             Some((scheme, _)) => {
                 return Err(unusable(format!("{scheme}:// is not supported: use a directory or s3://")));
@@ -97,9 +98,37 @@ impl Place {
         Ok(Self { path: Some(to.into()), ..place })
     }
 
+    /// The objects of a bucket whose keys begin with a prefix, exactly as it is typed.
+    fn in_bucket(bucket: Arc<dyn ObjectStore>, prefix: &str, shown: &str) -> Self {
+        let under = |prefix: Path| Self::new(Arc::new(PrefixStore::new(bucket.clone(), prefix)), shown);
+        let encoded = Path::from(prefix);
+        match Path::parse(prefix).ok().filter(|typed| *typed != encoded) {
+            Some(typed) => Self { encoded: Some(Arc::new(under(encoded))), ..under(typed) },
+            None => under(encoded),
+        }
+    }
+
+    /// The subdirectories, each with its name. They include those that an earlier release has written under an encoded prefix.
+    ///
+    /// # Errors
+    /// `Store`.
+    pub(super) async fn subfolders(&self) -> Result<BTreeMap<String, Self>, BackupError> {
+        let of = async |place: &Self| {
+            let names = place.folders().await?.into_iter();
+            Ok::<BTreeMap<_, _>, BackupError>(names.map(|name| (name.clone(), place.folder(&name))).collect())
+        };
+        let Some(encoded) = &self.encoded else { return of(self).await };
+        // The credentials may be limited to one of the two prefixes.
+        match (of(encoded).await, of(self).await) {
+            (Ok(old), Ok(new)) => Ok(old.into_iter().chain(new).collect()),
+            (Ok(found), Err(_)) | (Err(_), Ok(found)) if !found.is_empty() => Ok(found),
+            (_, Err(error)) | (Err(error), _) => Err(error),
+        }
+    }
+
     /// Wraps an open object store.
     pub fn new(store: Arc<dyn ObjectStore>, shown: &str) -> Self {
-        Self { store, shown: shown.to_owned(), is_folder: false, path: None, marked: None }
+        Self { store, shown: shown.to_owned(), is_folder: false, path: None, marked: None, encoded: None }
     }
 
     /// Wraps an open store that is backed by a local directory.
@@ -113,11 +142,20 @@ impl Place {
     /// # Errors
     /// `Input` if the disk is not mounted; `Store`.
     pub async fn claimed(self, archive: &str, was_written: bool) -> Result<Self, BackupError> {
+        let has_archive =
+            async |place: &Self| Ok::<_, BackupError>(place.folders().await?.iter().any(|it| it == archive));
+        // An archive continues where it began.
+        if let Some(encoded) = self.encoded.as_deref().filter(|_| was_written)
+            && !has_archive(&self).await.unwrap_or(false)
+            && has_archive(encoded).await?
+        {
+            return Ok(encoded.clone());
+        }
         if !self.is_folder {
             return Ok(self);
         }
         if self.get(MARKER).await?.is_none() {
-            if was_written && !self.folders().await?.iter().any(|folder| folder == archive) {
+            if was_written && !has_archive(&self).await? {
                 return Err(self.unmounted());
             }
             self.put(MARKER, MARKER_TEXT.into()).await?;
@@ -150,7 +188,7 @@ impl Place {
         let store = PrefixStore::new(self.store.clone(), name);
         let shown = format!("{}/{name}", self.shown.trim_end_matches('/'));
         let path = self.path.as_ref().map(|path| path.join(name));
-        Self { store: Arc::new(store), shown, path, ..self.clone() }
+        Self { store: Arc::new(store), shown, path, encoded: None, ..self.clone() }
     }
 
     /// The name of the location in messages.
@@ -457,5 +495,27 @@ mod tests {
         fs::remove_file(mounted.join(MARKER)).unwrap();
         open(true).await.unwrap();
         assert!(mounted.join(MARKER).exists());
+    }
+
+    #[tokio::test]
+    async fn prefix_is_used_as_typed_and_archives_under_its_encoded_form_are_found() {
+        let bucket: Arc<dyn ObjectStore> = Arc::new(object_store::memory::InMemory::new());
+        bucket.put(&Path::parse("sao-l%C6%B0u/old.key/a").unwrap(), "old".into()).await.unwrap();
+        let place = Place::in_bucket(bucket.clone(), "sao-lưu/", "s3://bucket/sao-lưu/");
+        for (archive, key) in [("old.key", "sao-l%C6%B0u/old.key/b"), ("new.key", "sao-lưu/new.key/b")] {
+            place
+                .clone()
+                .claimed(archive, true)
+                .await
+                .unwrap()
+                .folder(archive)
+                .put("b", Vec::new())
+                .await
+                .unwrap();
+            bucket.head(&Path::parse(key).unwrap()).await.unwrap();
+        }
+        let found = place.subfolders().await.unwrap();
+        assert!(found.keys().eq(["new.key", "old.key"]));
+        assert_eq!(found["old.key"].get("a").await.unwrap().unwrap(), "old");
     }
 }

@@ -1,47 +1,59 @@
-//! The index of the audit logs. It finds the accesses to one person's record, or all accesses, ordered by time. Each node writes
-//! its own audit log, and the index covers the logs of all nodes.
+//! The index of the audit logs. It finds the accesses to one person's record, or those that a search may want, ordered by time. Each
+//! node writes its own audit log, and the index covers the logs of all nodes.
 //!
 //! The index is derived from the audit logs, so it needs no write-ahead log. Rows are buffered in memory and then ingested into
-//! RocksDB as one SST file. These files are numbered consecutively. Each file also records how far each node's log has been
-//! indexed. If a crash loses buffered rows, indexing resumes from those positions.
+//! RocksDB as one SST file. These files are numbered consecutively. Each file also records which records of each log have been
+//! indexed. If a crash loses buffered rows, their records are indexed again.
 //!
 //! A row identifies an audit record by the record's timestamp, its node, and its position in that node's log. Each row belongs to
-//! a *bucket*. An SST file has one key-value pair per bucket, which holds that bucket's rows. There are two kinds of rows:
+//! a *bucket*. An SST file has one key-value pair per bucket, which holds that bucket's rows. There are two kinds (see `rows`):
 //!
 //! - A *person row* links one audit record to one person. Its bucket is the person's uid (internal id) modulo the number of
 //!   buckets.
-//! - A *time row* covers consecutive records that one node created in the same millisecond. There is one bucket for each second
-//!   of time, and the newest bucket sorts first.
+//! - A *span* covers consecutive records of one log, and has a filter of their agencies, officers, methods and request ids. Its bucket
+//!   is a period of ten seconds, and the newest bucket sorts first. The filters are here and not in the sealed segments, so that they
+//!   also cover the tails, and a search opens no file that it does not need.
 //!
 //! ```text
 //! key (numbers are big-endian u64)   value
 //! "f"                                the number of files written
-//! "g", file number                   the latest timestamp in that file
-//! "n", node id                       the position of the next record to index in that node's log
-//! "p", bucket, file number           person rows, each (uid, timestamp, node id, position)
-//! "t", bucket, file number           time rows, each (record count, timestamp, node id, position of the last record)
+//! "g", file number                   the latest timestamp in that file, and for each of its logs the node id and the end
+//! "n", node id                       the ranges of that log that are indexed
+//! "p", bucket, file number           person rows
+//! "t", bucket, file number           spans
 //! ```
 //!
 //! The index is written constantly and read rarely, so rows are sorted only by bucket. A search for a person therefore reads
-//! that person's whole bucket, which is 2 MB in an index of a billion accesses.
+//! that person's whole bucket, which is under 1 MB in an index of a billion accesses.
 
+mod rows;
+mod search;
 #[cfg(test)]
 mod tests;
 
-use parking_lot::Mutex;
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use dancu_encryption::Files;
+use parking_lot::Mutex;
 use rocksdb::compaction_filter::Decision;
 use rocksdb::{
     DB, DBCompressionType, Direction, IngestExternalFileOptions, IteratorMode, Options, SstFileWriter,
 };
 
+pub use self::rows::Rows;
+#[doc(hidden)]
+pub use self::rows::Tag;
+use self::rows::{BUCKETS, OpenSpan, numbers, put_numbers};
+#[doc(hidden)]
+pub use self::search::{Candidates, Wanted};
 use super::encryption::Rewrite;
 use super::error::StorageError;
+use super::ranges::Ranges;
 use super::{files, stale_tables};
 
 /// The position of an audit record.
@@ -64,74 +76,63 @@ pub struct AuditIndex {
     buffer: Mutex<Buffer>,
     /// The oldest file that is still in use.
     oldest: Arc<AtomicU64>,
+    is_damaged: AtomicBool,
 }
 
 /// Rows that have not been written to a file yet.
 #[derive(Default)]
 struct Buffer {
-    /// The position of the first unindexed record in each node's log, for the nodes queried so far.
-    next: BTreeMap<u64, u64>,
-    rows: Rows,
+    /// The indexed records of each log that has been used so far, including those in files.
+    indexed: BTreeMap<u64, Ranges>,
+    persons: Vec<(u64, RecordPosition)>,
+    /// The last span of each log.
+    open: BTreeMap<u64, OpenSpan>,
+    /// The other spans, encoded, by period.
+    closed: BTreeMap<u64, Vec<u8>>,
+    records: usize,
+    /// The position after the last buffered record of each log.
+    ends: BTreeMap<u64, u64>,
+    latest_ms: u64,
 }
 
-/// Index rows for some records.
-#[derive(Default)]
-pub struct Rows {
-    /// One row for each person of a record.
-    persons: Vec<Row>,
-    /// One row for each run of records that a node created in the same millisecond. At 10,000 records a second, a row covers ten.
-    all: Vec<Row>,
-}
-
-/// A person's uid, or the number of records in the row, and the [`Order`] of the (last) record.
-type Row = [u64; 4];
-
-/// A sort key that puts the newest record first: the timestamp and the position are inverted.
-type Order = [u64; 3];
-
-impl Rows {
-    /// Adds a record that concerns these people.
-    pub fn add(&mut self, place: RecordPosition, uids: impl Iterator<Item = u64>) {
-        let [time, node, position] = order(place);
-        self.persons.extend(uids.map(|uid| [uid, time, node, position]));
-        match self.all.last_mut() {
-            Some([records, of, by, last])
-                if (*of, *by, Some(*last)) == (time, node, position.checked_add(1)) =>
-            {
-                *records += 1;
-                *last = position;
+impl Buffer {
+    fn add(&mut self, rows: &Rows) {
+        self.persons.extend_from_slice(&rows.persons);
+        for (place, tags) in rows.records() {
+            let span = self.open.entry(place.node_id).or_insert_with(|| OpenSpan::before(place));
+            if !span.takes(place) {
+                span.encode(self.closed.entry(span.period).or_default());
+                *span = OpenSpan::before(place);
             }
-            _ => self.all.push([1, time, node, position]),
+            span.push(place.time_ms, tags);
+            let end = self.ends.entry(place.node_id).or_default();
+            *end = place.position.saturating_add(1).max(*end);
+            (self.records, self.latest_ms) = (self.records + 1, self.latest_ms.max(place.time_ms));
         }
     }
 
-    /// True when there is no record.
-    pub fn is_empty(&self) -> bool {
-        self.all.is_empty()
+    /// The encoded spans of each period up to `newest`.
+    fn spans_until(&mut self, newest: u64) -> BTreeMap<u64, Vec<u8>> {
+        let mut all: BTreeMap<_, _> =
+            self.closed.range(..=newest).map(|(period, spans)| (*period, spans.clone())).collect();
+        for span in self.open.values_mut().filter(|span| span.period <= newest) {
+            span.encode(all.entry(span.period).or_default());
+        }
+        all
     }
 }
 
-/// The number of buffered rows (8 MB) at which a file is written.
+/// The number of buffered records and person rows (10 MB) at which a file is written.
 const ROWS_PER_FILE: usize = 1 << 18;
-
-/// Number of buckets for people. With fewer, each search reads more; with more, writing takes longer.
-const BUCKETS: u64 = 1 << 14;
-/// The time span of one time bucket, in milliseconds.
-const SECOND: u64 = 1_000;
 
 /// The name of a new file until it is ingested.
 const NEW_FILE: &str = "gathered.sst";
 
 const FILES: u8 = b'f';
-const NEWEST: u8 = b'g';
+const CONTENT: u8 = b'g';
 const NODE: u8 = b'n';
 const PERSON: u8 = b'p';
 const TIME: u8 = b't';
-
-/// The bucket of a row. Time buckets sort in display order, newest first.
-fn bucket(kind: u8, [uid, time, ..]: &Row) -> u64 {
-    if kind == PERSON { uid % BUCKETS } else { !(!time / SECOND) }
-}
 
 impl AuditIndex {
     /// Like [`AuditIndex::open_with`], without encryption.
@@ -172,14 +173,22 @@ impl AuditIndex {
         let db = DB::open(&options, path).map_err(StorageError::rocks("open", path))?;
         let mut new_files = options;
         new_files.set_compression_type(DBCompressionType::None);
-        Ok(Self {
-            db,
-            new_files,
-            path: path.to_owned(),
-            files: files.clone(),
-            buffer: Mutex::default(),
-            oldest,
-        })
+        let (buffer, is_damaged) = Default::default();
+        Ok(Self { db, new_files, path: path.to_owned(), files: files.clone(), buffer, oldest, is_damaged })
+    }
+
+    /// For `map_err`. Remembers any failure except a full disk.
+    fn failed(&self, action: &'static str) -> impl FnOnce(rocksdb::Error) -> StorageError {
+        move |error| {
+            let error = StorageError::rocks(action, &self.path)(error);
+            self.is_damaged.fetch_or(!matches!(error, StorageError::Full { .. }), Ordering::Relaxed);
+            error
+        }
+    }
+
+    /// True if the index has failed, and must be rebuilt.
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.is_damaged.load(Ordering::Relaxed)
     }
 
     /// Rewrites one table file that is not under the active data key. Blocks.
@@ -187,208 +196,179 @@ impl AuditIndex {
     /// # Errors
     /// Disk failures.
     pub fn rewrite_stale(&self) -> Result<Rewrite, StorageError> {
-        stale_tables::compact_next(&self.db, &self.files)
+        let rewritten = stale_tables::compact_next(&self.db, &self.files);
+        self.is_damaged.fetch_or(matches!(rewritten, Err(StorageError::Corrupt { .. })), Ordering::Relaxed);
+        rewritten
     }
 
-    /// The first record of a node's log that is not indexed.
+    /// The position after the last indexed record of a node's log.
     ///
     /// # Errors
     /// Disk failures.
     pub fn next(&self, node_id: u64) -> Result<u64, StorageError> {
-        let mut buffer = self.buffer.lock();
-        if let Some(next) = buffer.next.get(&node_id) {
-            return Ok(*next);
-        }
-        let next = self.number(&key(NODE, &[node_id]))?;
-        buffer.next.insert(node_id, next);
-        Ok(next)
+        Ok(self.indexed(node_id)?.end())
     }
 
-    /// The number stored at a key; 0 when there is none.
-    fn number(&self, key: &[u8]) -> Result<u64, StorageError> {
-        let value = self.db.get(key).map_err(StorageError::rocks("read", &self.path))?;
-        Ok(value.and_then(|value| numbers(&value)).map_or(0, |[number]| number))
+    /// The indexed records of a node's log.
+    ///
+    /// # Errors
+    /// Disk failures.
+    #[doc(hidden)]
+    pub fn indexed(&self, node_id: u64) -> Result<Ranges, StorageError> {
+        self.ranges_in(&mut self.buffer.lock(), node_id).cloned()
+    }
+
+    fn ranges_in<'a>(&self, buffer: &'a mut Buffer, node_id: u64) -> Result<&'a mut Ranges, StorageError> {
+        Ok(match buffer.indexed.entry(node_id) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(unknown) => {
+                let stored = self.numbers_at(&key(NODE, &[node_id]))?;
+                unknown.insert(stored.as_chunks().0.iter().map(|[first, end]| *first..*end).collect())
+            }
+        })
+    }
+
+    fn numbers_at(&self, key: &[u8]) -> Result<Vec<u64>, StorageError> {
+        Ok(numbers(&self.db.get(key).map_err(self.failed("read"))?.unwrap_or_default()).collect())
     }
 
     /// Adds the rows for some records of one node. `next` is the position at which indexing of that node's log continues.
     ///
     /// # Errors
-    /// See [`AuditIndex::next`].
+    /// Disk failures.
     pub fn add(&self, node_id: u64, rows: &Rows, next: u64) -> Result<(), StorageError> {
-        let mut buffer = self.buffer.lock();
-        buffer.rows.persons.extend_from_slice(&rows.persons);
-        buffer.rows.all.extend_from_slice(&rows.all);
-        buffer.next.insert(node_id, next);
-        let buffered = buffer.rows.persons.len() + buffer.rows.all.len();
-        if buffered < ROWS_PER_FILE { Ok(()) } else { self.write(&mut buffer) }
+        self.add_range(node_id, rows, self.next(node_id)?..next)
     }
 
-    /// Writes the buffered rows to a file and ingests it. The same file holds the indexed position of each log, so rows that a
-    /// crash loses are indexed again.
+    /// Adds the rows for these records of one node.
+    pub(crate) fn add_range(
+        &self,
+        node_id: u64,
+        rows: &Rows,
+        records: Range<u64>,
+    ) -> Result<(), StorageError> {
+        let mut buffer = self.buffer.lock();
+        // A full buffer that cannot be written must not grow.
+        self.write_if_full(&mut buffer)?;
+        self.ranges_in(&mut buffer, node_id)?.insert(records);
+        buffer.add(rows);
+        self.write_if_full(&mut buffer)
+    }
+
+    fn write_if_full(&self, buffer: &mut Buffer) -> Result<(), StorageError> {
+        if buffer.persons.len().max(buffer.records) < ROWS_PER_FILE { Ok(()) } else { self.write(buffer) }
+    }
+
+    /// Writes the buffered rows, unless they are so few that indexing their records again costs nothing.
+    pub(crate) fn flush(&self) -> Result<(), StorageError> {
+        let mut buffer = self.buffer.lock();
+        if buffer.records < ROWS_PER_FILE / 64 { Ok(()) } else { self.write(&mut buffer) }
+    }
+
+    /// Writes the buffered rows to a file and ingests it. The same file holds the indexed ranges of each log, so rows that a crash
+    /// loses are indexed again.
     fn write(&self, buffer: &mut Buffer) -> Result<(), StorageError> {
-        let number = self.number(&key(FILES, &[]))? + 1;
-        let Buffer { next, rows: Rows { persons, all } } = buffer;
-        persons.sort_unstable_by_key(|row| bucket(PERSON, row));
-        // The rows arrive in order, node by node, which makes this sort fast.
-        all.sort_by_key(|row| bucket(TIME, row));
+        let number = self.numbers_at(&key(FILES, &[]))?.first().unwrap_or(&0) + 1;
+        buffer.persons.sort_unstable_by_key(|(uid, place)| (uid % BUCKETS, place.node_id, place.position));
         let path = self.path.join(NEW_FILE);
         // After a failed ingestion this name may be a hard link to a file in the index. Writing to it would destroy that file.
         files::remove(&path)?;
         let mut file = SstFileWriter::create(&self.new_files);
         let written = file.open(&path).and_then(|()| {
-            file.put(key(FILES, &[]), number.to_be_bytes())?;
-            let newest = all.iter().map(|[_, time, ..]| !time).max().unwrap_or_default();
-            file.put(key(NEWEST, &[number]), newest.to_be_bytes())?;
-            for (node_id, next) in next.iter() {
-                file.put(key(NODE, &[*node_id]), next.to_be_bytes())?;
+            file.put(key(FILES, &[]), encoded([number]))?;
+            let ends = buffer.ends.iter().flat_map(|(node_id, end)| [*node_id, *end]);
+            file.put(key(CONTENT, &[number]), encoded([buffer.latest_ms].into_iter().chain(ends)))?;
+            for (node_id, ranges) in &buffer.indexed {
+                file.put(key(NODE, &[*node_id]), encoded(ranges.iter().flat_map(|it| [it.start, it.end])))?;
             }
             let mut value = Vec::new();
-            for (kind, rows) in [(PERSON, &*persons), (TIME, all)] {
-                for together in rows.chunk_by(|one, next| bucket(kind, one) == bucket(kind, next)) {
-                    value.clear();
-                    put_numbers(&mut value, together.as_flattened());
-                    file.put(key(kind, &[bucket(kind, &together[0]), number]), &value)?;
-                }
+            for bucket in buffer.persons.chunk_by(|(one, _), (next, _)| one % BUCKETS == next % BUCKETS) {
+                value.clear();
+                rows::put_persons(&mut value, bucket);
+                file.put(key(PERSON, &[bucket[0].0 % BUCKETS, number]), &value)?;
+            }
+            for (period, spans) in buffer.spans_until(u64::MAX).iter().rev() {
+                file.put(key(TIME, &[!period, number]), spans)?;
             }
             file.finish()
         });
         let mut taking = IngestExternalFileOptions::default();
         taking.set_move_files(true);
         let taken = written.and_then(|()| self.db.ingest_external_file_opts(&taking, vec![&path]));
-        taken.map_err(StorageError::rocks("write to", &self.path))?;
-        persons.clear();
-        all.clear();
+        taken.map_err(self.failed("write to"))?;
+        *buffer = Buffer { indexed: std::mem::take(&mut buffer.indexed), ..Buffer::default() };
         Ok(())
+    }
+
+    /// The values of some buckets of a kind, each with its bucket, in the order of their keys.
+    fn parts(
+        &self,
+        kind: u8,
+        buckets: RangeInclusive<u64>,
+    ) -> impl Iterator<Item = Result<(u64, Box<[u8]>), StorageError>> {
+        let rows = self.db.iterator(IteratorMode::From(&key(kind, &[*buckets.start()]), Direction::Forward));
+        let oldest = self.oldest.load(Ordering::Relaxed);
+        let parts = rows.map_while(move |row| match row {
+            Ok((key, value)) => {
+                let bucket = u64::from_be_bytes(*key.strip_prefix(&[kind])?.first_chunk()?);
+                buckets
+                    .contains(&bucket)
+                    .then(|| Ok((file_of(&key) >= Some(oldest)).then_some((bucket, value))))
+            }
+            Err(error) => Some(Err(self.failed("read")(error))),
+        });
+        parts.filter_map(Result::transpose)
     }
 
     /// Drops the files that contain only records older than `before_ms`. Searches skip them from now on, and compaction removes
     /// their rows from disk within 30 days.
     ///
     /// # Errors
-    /// See [`AuditIndex::next`].
+    /// Disk failures.
     pub fn forget(&self, before_ms: u64) -> Result<(), StorageError> {
-        let mut oldest = self.oldest.load(Ordering::Relaxed);
-        for part in self.db.iterator(IteratorMode::From(&key(NEWEST, &[oldest]), Direction::Forward)) {
-            let (key, value) = part.map_err(StorageError::rocks("read", &self.path))?;
-            let Some([file]) = key.strip_prefix(&[NEWEST]).and_then(numbers) else { break };
-            let is_old = numbers(&value).is_some_and(|[newest]| newest < before_ms);
-            if !is_old {
+        self.drop_files(|latest_ms, _| latest_ms < before_ms)
+    }
+
+    /// Like [`AuditIndex::forget`], for the files that contain only records before the position that `expired` returns for their log.
+    ///
+    /// # Errors
+    /// Disk failures.
+    #[doc(hidden)]
+    pub fn expire(&self, expired: impl Fn(u64) -> u64) -> Result<(), StorageError> {
+        self.drop_files(|_, ends| ends.iter().all(|[node_id, end]| *end <= expired(*node_id)))
+    }
+
+    /// Drops the oldest files while they are obsolete, judging by their latest time and the end of each log in them.
+    fn drop_files(&self, is_obsolete: impl Fn(u64, &[[u64; 2]]) -> bool) -> Result<(), StorageError> {
+        for part in self.parts(CONTENT, self.oldest.load(Ordering::Relaxed)..=u64::MAX) {
+            let (file, value) = part?;
+            let content: Vec<u64> = numbers(&value).collect();
+            if !content
+                .split_first()
+                .is_some_and(|(latest_ms, ends)| is_obsolete(*latest_ms, ends.as_chunks().0))
+            {
                 break;
             }
-            oldest = file + 1;
+            self.oldest.fetch_max(file + 1, Ordering::Relaxed);
         }
-        self.oldest.store(oldest, Ordering::Relaxed);
         Ok(())
-    }
-
-    /// Up to `limit` records about any of these people after the position `after`, each once, newest first.
-    ///
-    /// # Errors
-    /// See [`AuditIndex::next`].
-    pub fn of_persons(
-        &self,
-        uids: &[u64],
-        after: Option<RecordPosition>,
-        limit: usize,
-    ) -> Result<Vec<RecordPosition>, StorageError> {
-        let mut all = Vec::new();
-        for uid in uids {
-            all.extend(self.find(Some(*uid), after, limit)?);
-        }
-        all.sort_by_key(|place| order(*place));
-        all.dedup();
-        all.truncate(limit);
-        Ok(all)
-    }
-
-    /// Up to `limit` records after the position `after`, newest first.
-    ///
-    /// # Errors
-    /// See [`AuditIndex::next`].
-    pub fn all(
-        &self,
-        after: Option<RecordPosition>,
-        limit: usize,
-    ) -> Result<Vec<RecordPosition>, StorageError> {
-        self.find(None, after, limit)
-    }
-
-    /// The records about one person, or all records.
-    fn find(
-        &self,
-        uid: Option<u64>,
-        after: Option<RecordPosition>,
-        limit: usize,
-    ) -> Result<Vec<RecordPosition>, StorageError> {
-        let [time, node, position] = after.map_or([0; 3], order);
-        let of = |[about, time, node, last]: Row| {
-            let records = uid.map_or(about, |uid| u64::from(uid == about));
-            (0..records).map(move |before| [time, node, last + before])
-        };
-        let is_asked_for = |place: &Order| after.is_none() || *place > [time, node, position];
-        let kind = if uid.is_some() { PERSON } else { TIME };
-        // Read the buffer before the files: rows that are flushed in between are then found twice, and deduplicated below.
-        let mut found: Vec<Order> = {
-            let Rows { persons, all } = &self.buffer.lock().rows;
-            let rows = if kind == PERSON { persons } else { all };
-            rows.iter().copied().flat_map(of).filter(is_asked_for).collect()
-        };
-        let mut on = bucket(kind, &[uid.unwrap_or_default(), time, node, position]);
-        for part in self.db.iterator(IteratorMode::From(&key(kind, &[on]), Direction::Forward)) {
-            let (key, value) = part.map_err(StorageError::rocks("read", &self.path))?;
-            let Some([next, file]) = key.strip_prefix(&[kind]).and_then(numbers) else { break };
-            if next != on {
-                found.sort();
-                found.dedup();
-                // All rows in later buckets sort after all rows in this bucket.
-                let last = found.get(limit.saturating_sub(1));
-                let is_enough = last.is_some_and(|[time, ..]| bucket(TIME, &[0, *time, 0, 0]) <= on);
-                if kind == PERSON || is_enough {
-                    break;
-                }
-                on = next;
-            }
-            if file >= self.oldest.load(Ordering::Relaxed) {
-                let stored = value.as_chunks().0.iter().filter_map(|row: &[u8; 32]| numbers(row));
-                found.extend(stored.flat_map(of).filter(is_asked_for));
-            }
-        }
-        found.sort();
-        found.dedup();
-        found.truncate(limit);
-        Ok(found.into_iter().map(place).collect())
     }
 }
 
-/// The number of the file that wrote this key, if the key holds rows.
+/// The number of the file that wrote this key, if the key belongs to one file.
 fn file_of(key: &[u8]) -> Option<u64> {
     match *key.first()? {
-        PERSON | TIME => key.last_chunk().map(|file| u64::from_be_bytes(*file)),
+        CONTENT | PERSON | TIME => key.last_chunk().map(|file| u64::from_be_bytes(*file)),
         _ => None,
     }
 }
 
 fn key(kind: u8, numbers: &[u64]) -> Vec<u8> {
-    let mut key = vec![kind];
-    put_numbers(&mut key, numbers);
-    key
+    [kind].into_iter().chain(numbers.iter().flat_map(|number| number.to_be_bytes())).collect()
 }
 
-fn put_numbers(bytes: &mut Vec<u8>, numbers: &[u64]) {
-    numbers.iter().for_each(|number| bytes.extend_from_slice(&number.to_be_bytes()));
-}
-
-/// Decodes exactly `N` big-endian numbers; `None` if `bytes` has another length.
-fn numbers<const N: usize>(bytes: &[u8]) -> Option<[u64; N]> {
-    let (numbers, []) = bytes.as_chunks() else { return None };
-    let numbers: &[_; N] = numbers.try_into().ok()?;
-    Some(numbers.map(u64::from_be_bytes))
-}
-
-fn order(RecordPosition { time_ms, node_id, position }: RecordPosition) -> Order {
-    [!time_ms, node_id, !position]
-}
-
-fn place([time, node_id, position]: Order) -> RecordPosition {
-    RecordPosition { time_ms: !time, node_id, position: !position }
+fn encoded(numbers: impl IntoIterator<Item = u64>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    put_numbers(&mut bytes, numbers);
+    bytes
 }

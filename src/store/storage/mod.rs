@@ -26,7 +26,7 @@
 //! incoming/<id>/     a snapshot being received; resumed after an interruption          state
 //! keyring            encryption keys, wrapped by the master key; replaced atomically   sealing
 //! audit/<node id>/   this node's own audit log, or a copy of another node's            crate::audit
-//! audit/seen/        RocksDB: the index of the audit logs                              audit_index
+//! audit/lookup/      RocksDB: the index of the audit logs                              audit_index
 //! receipts/          the private key that signs receipts                               crate::receipt
 //! ```
 //!
@@ -78,6 +78,8 @@ pub mod incarnations;
 pub mod lineage;
 pub mod log;
 pub mod mark;
+#[doc(hidden)]
+pub mod ranges;
 pub mod sealing;
 mod stale_tables;
 pub mod state;

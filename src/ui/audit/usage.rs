@@ -86,7 +86,7 @@ impl Uses {
         loop {
             let Ok(answer) = timeout_at(end, client.query_accesses(query.clone())).await else { break };
             let answer = answer?;
-            uses.coverage = answer.coverage;
+            super::lost::next_page(&mut uses.coverage, answer.coverage);
             for access in &answer.accesses {
                 uses.add(access, names);
                 oldest_ms = access.time_ms;

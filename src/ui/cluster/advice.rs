@@ -1,4 +1,4 @@
-//! Lists every problem in a cluster that needs an operator's attention, most urgent first, each with the commands that fix it.
+//! Says what to do about each of a cluster's `problems`, most urgent first, with the commands that fix it.
 //!
 //! In contrast, the `diagnosis` module reports only the most important problem, in one line.
 
@@ -7,9 +7,9 @@ mod tests;
 
 use dancu_proto::cluster::{NodeState, NodeStatus};
 
-use super::diagnosis::{Diagnosis, Finding, Trouble, has_wrong_setting, is_electing, name, trouble};
+use super::diagnosis::{Diagnosis, Finding, Trouble, is_electing, name, trouble};
+use super::problems::{self, Problem};
 use super::upgrade::Upgrade;
-use crate::cluster::{backup, certificates};
 use crate::language::{Text, localize, tr};
 use crate::m;
 use crate::time::local;
@@ -18,7 +18,10 @@ use crate::time::local;
 const BACKUP_STALE_MS: u64 = 300_000;
 
 /// The command that shows the end of a node's log.
-const SHOW_LOG: &str = "journalctl -u dancu@node -n 50";
+pub(super) const SHOW_LOG: &str = "journalctl -u dancu@node -n 50";
+
+/// The command that restarts a node.
+pub(super) const RESTART: &str = "systemctl restart dancu@node";
 
 /// How soon an operator must act.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,16 +61,21 @@ pub struct Advice {
 }
 
 impl Advice {
-    fn new(urgency: Urgency, text: impl Into<String>, place: Place, commands: impl Into<String>) -> Self {
+    pub(super) fn new(
+        urgency: Urgency,
+        text: impl Into<String>,
+        place: Place,
+        commands: impl Into<String>,
+    ) -> Self {
         let (text, commands) = (text.into(), commands.into());
         Self { urgency, nodes: Vec::new(), text, reason: String::new(), place, commands }
     }
 
-    fn about(self, node: &NodeStatus) -> Self {
+    pub(super) fn about(self, node: &NodeStatus) -> Self {
         Self { nodes: vec![name(node)], ..self }
     }
 
-    fn because(self, reason: &str) -> Self {
+    pub(super) fn because(self, reason: &str) -> Self {
         Self { reason: reason.to_owned(), ..self }
     }
 }
@@ -75,6 +83,14 @@ impl Advice {
 /// Returns all problems that need attention at the time `now_ms`. The first node must be the contacted one, as for
 /// [`Diagnosis::of`].
 pub fn advice(nodes: &[NodeStatus], now_ms: u64) -> Vec<Advice> {
+    let mut all =
+        grouped(problems::of_cluster(nodes, now_ms).into_iter().map(|problem| problem.advice).collect());
+    all.sort_by_key(|advice| advice.urgency);
+    all
+}
+
+/// The problems that keep the cluster or a node from serving.
+pub(super) fn of_service(nodes: &[NodeStatus]) -> Vec<Problem> {
     // Without a quorum, no node is ready and the cluster-wide advice lists the voters that are down. Do not repeat either per
     // node.
     let no_writes = Diagnosis::of_service(nodes).finding == Finding::NoWrites;
@@ -83,22 +99,10 @@ pub fn advice(nodes: &[NodeStatus], now_ms: u64) -> Vec<Advice> {
         Some(Trouble::Silent) => no_writes && node.voter && !is_electing(nodes),
         _ => false,
     };
-    let mut all: Vec<Advice> = cluster_advice(nodes).into_iter().collect();
-    all.extend(nodes.iter().filter(|node| !is_covered(node)).filter_map(node_advice));
-    all.extend(backup::stopped(nodes).map(|node| {
-        Advice::new(Urgency::Now, tr(m::HEALTH_ADVICE_BACKUP_STOPPED), Place::Node, SHOW_LOG).about(node)
-    }));
-    all.extend(nodes.iter().filter_map(|node| backup_advice(node, now_ms)));
-    all.extend(nodes.iter().flat_map(|node| certificate_advice(node, now_ms)));
-    all.extend(nodes.iter().filter(|node| has_wrong_setting(node)).map(|node| {
-        let text = tr(m::HEALTH_ADVICE_WRONG_SETTING);
-        let advice = Advice::new(Urgency::Soon, text, Place::Node, "systemctl restart dancu@node");
-        advice.because(&node.problem).about(node)
-    }));
-    all.extend(upgrade_advice(nodes));
-    let mut all = grouped(all);
-    all.sort_by_key(|advice| advice.urgency);
-    all
+    of_cluster(nodes)
+        .into_iter()
+        .chain(nodes.iter().filter(|node| !is_covered(node)).filter_map(of_trouble))
+        .collect()
 }
 
 /// Merges the advice for nodes that have the same problem.
@@ -116,8 +120,8 @@ fn grouped(all: Vec<Advice>) -> Vec<Advice> {
     groups
 }
 
-/// Returns the advice for a problem that affects the whole cluster, if any.
-fn cluster_advice(nodes: &[NodeStatus]) -> Option<Advice> {
+/// The problem that affects the whole cluster's service, if any.
+fn of_cluster(nodes: &[NodeStatus]) -> Option<Problem> {
     let diagnosis = Diagnosis::of_service(nodes);
     let first = nodes.first();
     let (place, commands) = match diagnosis.finding {
@@ -125,7 +129,7 @@ fn cluster_advice(nodes: &[NodeStatus]) -> Option<Advice> {
             (Place::Operator, "dancu console -e HOST:PORT".to_owned())
         }
         Finding::NoWrites if is_electing(nodes) => (Place::Node, SHOW_LOG.to_owned()),
-        Finding::NoWrites => (Place::Node, "systemctl restart dancu@node".to_owned()),
+        Finding::NoWrites => (Place::Node, RESTART.to_owned()),
         Finding::Waiting => {
             let peer =
                 first.and_then(|node| node.member.as_ref()).map_or("", |member| member.peer_address.as_str());
@@ -136,16 +140,33 @@ fn cluster_advice(nodes: &[NodeStatus]) -> Option<Advice> {
         }
         _ => return None,
     };
-    let urgency = if diagnosis.finding == Finding::Waiting { Urgency::Soon } else { Urgency::Now };
-    Some(Advice::new(urgency, diagnosis.text, place, commands))
+    let (kind, urgency) = match diagnosis.finding {
+        Finding::Waiting => ("no_cluster", Urgency::Soon),
+        Finding::NoWrites => ("no_writes", Urgency::Now),
+        Finding::Trouble | Finding::Well => ("unconfirmed_recovery", Urgency::Now),
+    };
+    Some(Problem::new(
+        kind,
+        Advice::new(urgency, diagnosis.text, place, commands),
+        diagnosis.finding != Finding::Waiting,
+    ))
 }
 
-/// Returns the advice for a node's problem, if any. The text does not mention the node, so that it can be merged with others.
-fn node_advice(node: &NodeStatus) -> Option<Advice> {
-    let advice = match trouble(node)? {
+/// The problem of a node's service, if any. The text does not mention the node, so that it can be merged with others.
+pub(super) fn of_trouble(node: &NodeStatus) -> Option<Problem> {
+    let trouble = trouble(node)?;
+    let kind = match trouble {
+        Trouble::Silent => "silent",
+        Trouble::Emptied => "emptied",
+        Trouble::OutOfService => "out_of_service",
+        Trouble::NotReady => "not_ready",
+        Trouble::DiskStalled | Trouble::Stalled => "stalled",
+        Trouble::DiskFills(_) => "disk_low",
+        Trouble::Backup => "backup",
+    };
+    let advice = match trouble {
         Trouble::Silent => {
-            Advice::new(Urgency::Soon, tr(m::ADVICE_SILENT), Place::Node, "systemctl restart dancu@node")
-                .because(&node.problem)
+            Advice::new(Urgency::Soon, tr(m::ADVICE_SILENT), Place::Node, RESTART).because(&node.problem)
         }
         Trouble::Emptied => {
             Advice::new(Urgency::Soon, tr(m::ADVICE_EMPTIED), Place::Operator, readd_commands(node))
@@ -164,7 +185,7 @@ fn node_advice(node: &NodeStatus) -> Option<Advice> {
         // Handled by `backup_advice`.
         Trouble::Backup => return None,
     };
-    Some(advice.about(node))
+    Some(Problem::new(kind, advice.about(node), true))
 }
 
 /// Builds the advice from the reason that a node reported. If the reason quotes `dancu` commands, they become the remedy.
@@ -190,7 +211,7 @@ fn readd_commands(node: &NodeStatus) -> String {
     commands
 }
 
-fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
+pub(super) fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
     // A node that is out of service has a backup that has stopped.
     let backup = node.backup.as_ref().filter(|_| node.state() != NodeState::OutOfService)?;
     let advice = if now_ms.saturating_sub(backup.newest_ms) > BACKUP_STALE_MS {
@@ -208,22 +229,16 @@ fn backup_advice(node: &NodeStatus, now_ms: u64) -> Option<Advice> {
     Some(advice.about(node))
 }
 
-fn certificate_advice(node: &NodeStatus, now_ms: u64) -> impl Iterator<Item = Advice> {
-    let about = move |one: certificates::Warning| {
-        Advice::new(one.urgency, one.text, one.place, one.command).about(node)
-    };
-    certificates::warnings(node, now_ms).into_iter().map(about)
-}
-
-fn upgrade_advice(nodes: &[NodeStatus]) -> Option<Advice> {
+pub(super) fn of_upgrade(nodes: &[NodeStatus]) -> Option<Problem> {
     let upgrade = Upgrade::of(nodes)?;
     let advice = Advice::new(Urgency::Later, upgrade.remark()?, Place::Operator, "dancu cluster upgrade");
     let keepers: Vec<&str> = upgrade.waits_for.iter().map(|keeper| keeper.name.as_str()).collect();
-    Some(match upgrade.rises_at_ms {
+    let advice = match upgrade.rises_at_ms {
         _ if !keepers.is_empty() => {
             advice.because(&localize(m::AdviceUpgradeBlocked { nodes: keepers.join(", ") }))
         }
         0 => advice,
         at_ms => advice.because(&localize(m::AdviceUpgradeScheduled { time: local(at_ms) })),
-    })
+    };
+    Some(Problem::new("upgrade", advice, false))
 }

@@ -1,5 +1,5 @@
-//! Diagnoses a cluster from the status of its nodes, in one line. The line reports the most important problem of the nodes and
-//! its remedy. It also reports a certificate that is about to expire, and a backup that is not current, whatever else is wrong.
+//! Diagnoses a cluster from the status of its nodes, in one line. The line reports the most important problem of the nodes'
+//! service and its remedy, and then one example of each other kind in the list of `problems`.
 //!
 //! Each diagnosis has a severity (`Finding` in the code), which determines the exit code of `dancu cluster status`:
 //!
@@ -18,17 +18,12 @@ mod tests;
 use dancu_proto::cluster::{NodeRole, NodeState, NodeStatus, StallCause};
 use dancu_runtime::config::StorageConfig;
 use dancu_runtime::machine::{DiskSpace, now_ms};
-use dancu_runtime::tls::TrustDomain;
 
-use super::advice::Urgency;
-use super::backup::{self, BackupHealth};
-use super::status::audit_backlog;
-use super::{certificates, restriction};
+use super::backup::BackupHealth;
+use super::certificates;
+use super::problems::{self, Problem};
 use crate::language::{localize, tr};
 use crate::m;
-
-/// Audit records that no voter has copied after this many milliseconds are a problem.
-const BACKLOG_OVERDUE_MS: u64 = 60_000;
 
 /// Severity of a diagnosis.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,18 +75,25 @@ impl Diagnosis {
         }
     }
 
+    /// Adds the first problem of each kind.
+    fn and_all(self, problems: Vec<Problem>) -> Self {
+        let mut kinds = Vec::new();
+        let stated = problems.into_iter().filter(|problem| !problem.line.is_empty());
+        stated.fold(self, |diagnosis, Problem { kind, line, .. }| {
+            let is_first = !kinds.contains(&kind);
+            kinds.push(kind);
+            diagnosis.and(is_first.then_some(line))
+        })
+    }
+
     /// Diagnoses a single node.
     pub fn of_node(node: &NodeStatus) -> Self {
         let diagnosis = match trouble(node) {
             _ if node.state() == NodeState::Waiting => waiting(node),
-            Some(trouble) => Self::new(Finding::Trouble, trouble.text(node)),
-            None => Self::new(Finding::Well, tr(m::DIAGNOSIS_NODE_WELL)),
+            Some(trouble) if trouble != Trouble::Backup => Self::new(Finding::Trouble, trouble.text(node)),
+            _ => Self::new(Finding::Well, tr(m::DIAGNOSIS_NODE_WELL)),
         };
-        diagnosis
-            .and(encryption_problem(node))
-            .and(overdue_backlog(node))
-            .and(wrong_setting(node))
-            .and(urgent_certificate(node, now_ms()))
+        diagnosis.and_all(problems::conditions(std::slice::from_ref(node), now_ms()))
     }
 
     /// Diagnoses a cluster. The first node must be the contacted one. The status of the others is as that node sees it.
@@ -130,19 +132,7 @@ impl Diagnosis {
         if !is_asked_a_member(nodes) {
             return service;
         }
-        let stopped = names(backup::stopped(nodes)).map(|nodes| localize(m::HealthBackupStopped { nodes }));
-        let failing = backup::failing(nodes).next().map(|node| Trouble::Backup.text(node));
-        let certificate = nodes.iter().find_map(|node| urgent_certificate(node, now_ms));
-        let service = service.and(former_cluster(nodes)).and(nodes.iter().find_map(encryption_problem));
-        let suspects = names(restriction::suspects(nodes, now_ms))
-            .map(|nodes| localize(m::RestrictionSuspects { nodes }));
-        let service = service
-            .and(suspects)
-            .and(missing_revocation_list(nodes))
-            .and(nodes.iter().find_map(overdue_backlog))
-            .and(missing_tls(nodes))
-            .and(differing_retention(nodes));
-        service.and(stopped).and(failing).and(certificate).and(nodes.iter().find_map(wrong_setting))
+        service.and_all(problems::conditions(nodes, now_ms))
     }
 
     /// Diagnoses whether the nodes serve calls, without regard to backups and expiry dates.
@@ -200,22 +190,13 @@ fn is_asked_a_member(nodes: &[NodeStatus]) -> bool {
 }
 
 /// Lists the names of nodes; `None` if there are none.
-fn names<'a>(nodes: impl Iterator<Item = &'a NodeStatus>) -> Option<String> {
+pub(super) fn names<'a>(nodes: impl Iterator<Item = &'a NodeStatus>) -> Option<String> {
     let names: Vec<String> = nodes.map(name).collect();
     (!names.is_empty()).then(|| names.join(tr(m::DIAGNOSIS_NODE_SEPARATOR)))
 }
 
-/// Whether a node serves, but reports that its configuration contradicts the cluster.
-pub(super) fn has_wrong_setting(node: &NodeStatus) -> bool {
-    !node.problem.is_empty() && is_serving(node)
-}
-
-fn is_serving(node: &NodeStatus) -> bool {
+pub(super) fn is_serving(node: &NodeStatus) -> bool {
     is_participating(node) || node.state() == NodeState::Learner
-}
-
-fn wrong_setting(node: &NodeStatus) -> Option<String> {
-    has_wrong_setting(node).then(|| localize(m::HealthWrongSetting { node: name(node) }))
 }
 
 /// Warns that the cluster from which this one was recovered or restored is still running.
@@ -229,44 +210,11 @@ pub fn former_cluster(nodes: &[NodeStatus]) -> Option<String> {
     })
 }
 
-fn overdue_backlog(node: &NodeStatus) -> Option<String> {
-    node.audit_backlog.filter(|it| it.age_ms > BACKLOG_OVERDUE_MS)?;
-    Some(localize(m::HealthCertificate { node: name(node), problem: audit_backlog(node)? }))
-}
-
-/// Describes a master key file with which the node could not start again, or files that it cannot encrypt.
-fn encryption_problem(node: &NodeStatus) -> Option<String> {
-    let problem = node.encryption.as_ref().map(|it| &it.problem).filter(|problem| !problem.is_empty())?;
-    Some(localize(m::HealthCertificate { node: name(node), problem }))
-}
-
-/// Describes a certificate of the node that has expired or is about to.
-fn urgent_certificate(node: &NodeStatus, now_ms: u64) -> Option<String> {
-    let urgent = certificates::warnings(node, now_ms).into_iter().find(|it| it.urgency == Urgency::Now)?;
-    Some(localize(m::HealthCertificate { node: name(node), problem: urgent.text }))
-}
-
-/// Describes a node that has no revocation list although another node has one.
-fn missing_revocation_list(nodes: &[NodeStatus]) -> Option<String> {
-    let gap = certificates::list_gaps(nodes).into_iter().find(|gap| gap.has_none)?;
-    let (node, other, setting) = (name(gap.node), name(gap.other), gap.setting);
-    Some(localize(m::HealthRevocationListMissing { node, other, setting }))
-}
-
 /// Describes a node that lacks one of the revocation lists of another node.
 fn differing_revocation_lists(nodes: &[NodeStatus]) -> Option<String> {
     let gap = certificates::list_gaps(nodes).into_iter().find(|gap| !gap.has_none)?;
     let (node, other, setting) = (name(gap.node), name(gap.other), gap.setting);
     Some(localize(m::HealthRevocationListsDiffer { node, other, setting }))
-}
-
-/// Describes a node that serves clients without TLS although another node requires it.
-fn missing_tls(nodes: &[NodeStatus]) -> Option<String> {
-    let has_tls =
-        |node: &NodeStatus| certificates::ends(node).any(|(listener, _)| listener == TrustDomain::Clients);
-    let other = nodes.iter().find(|node| has_tls(node))?;
-    let node = nodes.iter().find(|node| is_serving(node) && !has_tls(node))?;
-    Some(localize(m::HealthPlaintext { node: name(node), other: name(other) }))
 }
 
 /// Lists the central nodes that serve but do not vote.
@@ -275,26 +223,6 @@ fn unpromoted(nodes: &[NodeStatus]) -> Option<String> {
         |node: &NodeStatus| node.member.as_ref().is_some_and(|it| it.role() == NodeRole::Central);
     let learners = nodes.iter().filter(|node| is_central(node) && is_serving(node) && !node.voter);
     names(learners).map(|nodes| localize(m::HealthUnpromoted { nodes }))
-}
-
-/// Describes two voters whose retention settings differ.
-fn differing_retention(nodes: &[NodeStatus]) -> Option<String> {
-    let mut voters = nodes.iter().filter(|node| node.voter).filter_map(|node| Some((node, node.retention?)));
-    let (node, own) = voters.next()?;
-    let (other, its) = voters.find(|(_, its)| *its != own)?;
-    let (setting, value, other_value) = if own.history_ms == its.history_ms {
-        ("audit.retention_days", own.audit_days, its.audit_days)
-    } else {
-        ("history.retention_ms", own.history_ms, its.history_ms)
-    };
-    let (value, other_value) = (value.to_string(), other_value.to_string());
-    Some(localize(m::HealthRetentionDiffers {
-        setting,
-        node: name(node),
-        value,
-        other: name(other),
-        other_value,
-    }))
 }
 
 fn waiting(node: &NodeStatus) -> Diagnosis {
@@ -351,7 +279,7 @@ pub enum Trouble {
 
 impl Trouble {
     /// Describes the problem of this node.
-    fn text(self, node: &NodeStatus) -> String {
+    pub(super) fn text(self, node: &NodeStatus) -> String {
         let node = name(node);
         match self {
             Self::Silent => localize(m::DiagnosisSilent { node }),

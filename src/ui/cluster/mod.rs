@@ -5,6 +5,8 @@ pub mod backup;
 pub mod certificates;
 pub mod diagnosis;
 #[doc(hidden)]
+pub mod problems;
+#[doc(hidden)]
 pub mod restriction;
 pub mod status;
 pub mod upgrade;

@@ -123,10 +123,20 @@ pub fn described(diagnosis: &Diagnosis, cluster_id: &str, nodes: &[NodeStatus]) 
         let stall = node.stall.iter().map(|stall| {
             localize(m::StatusStalled { seconds: stall.duration_ms / 1000, detail: &stall.detail })
         });
-        let backup = node.backup.iter().filter(|backup| !backup.problem.is_empty());
-        let backup = backup.map(|backup| localize(m::StatusBackup { problem: &backup.problem }));
-        let trouble =
-            Some(trouble).filter(|trouble| !trouble.is_empty()).into_iter().chain(stall).chain(backup);
+        let backup = node.backup.iter().filter_map(|backup| match backup.problem.as_str() {
+            "" => (backup.gaps > 0).then(|| tr(m::ADVICE_BACKUP_GAP).to_owned()),
+            problem => Some(localize(m::StatusBackup { problem })),
+        });
+        // The diagnosis has the first problem of each kind.
+        let reported = node.problems.iter().map(|problem| problem.detail.clone());
+        let reported =
+            reported.filter(|detail| !diagnosis.text.contains(&format!("{}: {detail}", member.name)));
+        let trouble = Some(trouble)
+            .filter(|trouble| !trouble.is_empty())
+            .into_iter()
+            .chain(stall)
+            .chain(backup)
+            .chain(reported);
         let notices = certificates::notices(node).into_iter().map(|notice| notice.to_string());
         for what in trouble.chain(certificates::problems(node)).chain(under_way(node)).chain(notices) {
             let line = folded(&format!("node {} {}: {what}", member.node_id, member.name));

@@ -131,7 +131,12 @@ impl Site {
             self.boot(*node);
             self.admit(*node).await;
         }
-        let (_, gaps) = until(async || self.trail(first).await).await;
+        // A loss that the command reports is also in the coverage.
+        let (code, _, error) = self.attempt("audit fetch backup --key backup.key");
+        assert!(code <= 1 && error.is_empty(), "{error}");
+        let (_, coverage) = until(async || self.trail(first).await).await;
+        let gaps: Vec<_> =
+            coverage.into_iter().flat_map(|log| log.gaps).filter(|gap| !gap.unavailable).collect();
         self.ledger.reads.lock().retain(|read| {
             read.at_ms < reads_until_ms
                 || !gaps.iter().any(|gap| gap.node_id == read.node_id && gap.from_ms <= read.at_ms)

@@ -1,12 +1,14 @@
 //! A seeded operator follows the manual's procedures in a random order, with the command line, real nodes and load.
 //!
 //! After each procedure, every member must serve, and the cluster must have every acknowledged write, the audit record of every
-//! answered read, and every withdrawal of access. A disaster may lose only what the commands reported before it was confirmed.
+//! answered read, and every withdrawal of access. A disaster may lose only what the commands reported before it was confirmed. At any
+//! time, a search lists each read that was listed before, or says that it is incomplete.
 //!
 //! `scripts/procedures` runs many seeds. A seed fixes the procedures and their targets, but not the timing.
 
 mod disasters;
 mod load;
+mod mishaps;
 mod site;
 
 use dancu::cli::lab::fleet::master_key;
@@ -30,9 +32,15 @@ enum Procedure {
     TestRestore,
     Restore,
     Recover,
+    FlipBit,
+    DeleteSegment,
+    SkewClock,
 }
 
-const ALL: [Procedure; 8] = [
+const ALL: [Procedure; 11] = [
+    Procedure::FlipBit,
+    Procedure::SkewClock,
+    Procedure::DeleteSegment,
     Procedure::TestRestore,
     Procedure::Add,
     Procedure::Remove,
@@ -63,6 +71,9 @@ async fn operate(procedures: &[Procedure], rng: ChaCha8Rng) {
             Procedure::TestRestore => site.test_restore().await,
             Procedure::Restore => site.lose_all_disks().await,
             Procedure::Recover => site.lose_quorum().await,
+            Procedure::FlipBit => site.damage(false).await,
+            Procedure::DeleteSegment => site.damage(true).await,
+            Procedure::SkewClock => site.skew_clock().await,
         }
         site.refill().await;
         site.verify().await;

@@ -12,7 +12,7 @@ use dancu::machine::now_ms;
 use dancu::proto::cluster::NodeStatus;
 use dancu::proto::registry::audit_client::AuditClient;
 use dancu::proto::registry::person_result::Result as Lookup;
-use dancu::proto::registry::{AccessHistoryRequest, Agency, AuditGap, ReadOptions};
+use dancu::proto::registry::{AccessHistoryRequest, Agency, LogCoverage, ReadOptions};
 use dancu_harness::people::personal_id;
 use dancu_harness::{TIMEOUT, api, command, eventually, program};
 use rand::seq::IndexedRandom as _;
@@ -27,6 +27,9 @@ use super::load::{Ledger, READ_PERSON};
 /// The pause between two attempts of a command or a search, which cost too much to poll rapidly.
 const PAUSE: Duration = Duration::from_millis(300);
 
+/// No record may expire, whatever the clocks say.
+pub const RETENTION_DAYS: u64 = 365;
+
 pub struct Site {
     pub fleet: Fleet,
     pub rng: ChaCha8Rng,
@@ -36,6 +39,8 @@ pub struct Site {
     pub spare: Option<usize>,
     pub ledger: Arc<Ledger>,
     pub callers: BTreeMap<usize, AbortOnDropHandle<()>>,
+    /// The reads that all voters have listed.
+    listed: BTreeSet<String>,
     /// The number of agencies that were suspended.
     suspended: usize,
     /// The setting of every central node, including a test restore.
@@ -47,7 +52,8 @@ impl Site {
     pub async fn start(rng: ChaCha8Rng) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let (mut fleet, to) = (Fleet::new(&program(), directory.path()), directory.path().join("backup"));
-        fleet.settings.audit.checkpoint_interval_ms = 2000;
+        let audit = &mut fleet.settings.audit;
+        (audit.checkpoint_interval_ms, audit.segment_mb, audit.retention_days) = (1000, 1, RETENTION_DAYS);
         std::fs::create_dir(&to).unwrap();
         let key = command::json(
             command::dancu(["--json", "backup", "key", "backup.key"]).current_dir(&directory),
@@ -55,9 +61,19 @@ impl Site {
         );
         let (to, key) = (Some(to.display().to_string()), key["public_key"].as_str().map(str::to_owned));
         let backup = BackupConfig { to, key, log_every_ms: 1000, ..BackupConfig::default() };
-        let (members, ledger, callers) = Default::default();
-        let mut site =
-            Self { fleet, rng, members, spare: None, ledger, callers, suspended: 0, backup, directory };
+        let (members, ledger, callers, listed) = Default::default();
+        let mut site = Self {
+            fleet,
+            rng,
+            members,
+            spare: None,
+            ledger,
+            callers,
+            listed,
+            suspended: 0,
+            backup,
+            directory,
+        };
         let nodes =
             [Role::Central, Role::Central, Role::Central, Role::Provincial].map(|role| site.spawn(role));
         let clients = bootstrap::form(&mut site.fleet, TIMEOUT).await.unwrap();
@@ -71,6 +87,7 @@ impl Site {
             site.serve(node).await;
         }
         site.verify().await;
+        site.fill_segment(nodes[3]).await;
         site
     }
 
@@ -208,19 +225,20 @@ impl Site {
         .await
     }
 
-    /// The request ids in a voter's audit trail, and the gaps that it reports.
-    pub async fn trail(&self, node: usize) -> Result<(BTreeSet<String>, Vec<AuditGap>), String> {
+    /// The request ids in a voter's audit trail, and the coverage of all pages.
+    pub async fn trail(&self, node: usize) -> Result<(BTreeSet<String>, Vec<LogCoverage>), String> {
         let channel = dancu::client::channel(&self.fleet.nodes[node].client_address(), None).unwrap();
-        let (mut audit, mut ids) = (AuditClient::new(channel), BTreeSet::new());
+        let (mut audit, mut ids, mut coverage) = (AuditClient::new(channel), BTreeSet::new(), Vec::new());
         let mut request =
             AccessHistoryRequest { key: Some(api::by_uid(READ_PERSON)), limit: 500, ..Default::default() };
         loop {
             let page =
                 audit.access_history(request.clone()).await.map_err(|error| error.to_string())?.into_inner();
             ids.extend(page.accesses.into_iter().filter_map(|access| Some(access.context?.request_id)));
+            coverage.extend(page.coverage);
             request.page = page.next_page;
             if request.page.is_empty() {
-                return Ok((ids, page.coverage.into_iter().flat_map(|log| log.gaps).collect()));
+                return Ok((ids, coverage));
             }
         }
     }
@@ -254,14 +272,23 @@ impl Site {
         }
         for node in self.with_role(Role::Central) {
             until(async || {
-                let (ids, gaps) = self.trail(node).await?;
-                let lost = reads.iter().find(|read| !ids.contains(&read.request_id));
-                lost.map_or(Ok(()), |read| {
-                    Err(format!("n{node} has no audit record of {read:?}; gaps: {gaps:?}"))
+                let (ids, coverage) = self.trail(node).await?;
+                let lost: Vec<_> = reads.iter().filter(|read| !ids.contains(&read.request_id)).collect();
+                let admits = |node_id: u64| {
+                    let is_short =
+                        |of: &LogCoverage| of.held < of.known || of.asked_at_ms == 0 || !of.gaps.is_empty();
+                    coverage.iter().any(|of| of.node_id == node_id && is_short(of))
+                };
+                let hidden =
+                    lost.iter().find(|read| self.listed.contains(&read.request_id) && !admits(read.node_id));
+                assert!(hidden.is_none(), "n{node} omits {hidden:?} without saying so: {coverage:?}");
+                lost.first().map_or(Ok(()), |read| {
+                    Err(format!("n{node} has no audit record of {read:?}: {coverage:?}"))
                 })
             })
             .await;
         }
+        self.listed.extend(reads.into_iter().map(|read| read.request_id));
     }
 }
 

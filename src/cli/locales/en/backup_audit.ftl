@@ -31,6 +31,7 @@ backup-trail-positions-later = any records from { $first } on
 restore-trail-absent = THIS BACKUP HOLDS NO AUDIT LOGS. The record of who has read whose data is not restored.
 restore-trail-restored = Audit trail restored and verified: { $summary }.
 restore-trail-unsigned = The last { $count } of them were never signed: they can be searched, but not proved or exported.
+restore-trail-deferred = { $count } OLDER AUDIT RECORDS ARE STILL ONLY IN THE BACKUP. Keep it, and once the node runs, bring them back with `dancu audit fetch BACKUP --key FILE`.
 restore-trail-undone = The audit trail keeps the records of { $count } write requests that this restore has undone.
 restore-trail-missing = MISSING FROM THE AUDIT TRAIL:
 restore-trail-problem = AUDIT TRAIL: { $problem }
@@ -48,3 +49,9 @@ backup-continued = the backup of this cluster continues with the key { $key }
 backup-replaced = the registry continues in the backup of cluster { $cluster }
 backup-test-copy = a test copy: it has no writes of its own
 backup-newer-key = This cluster has a newer backup for another key, { $key }. If `backup.key` was changed, run the drill with that key: the backup for the old key cannot catch up with the cluster.
+
+## `dancu audit fetch`
+
+audit-fetched = Audit records fetched and verified: { $count }.
+audit-fetch-complete = The node has all sealed and signed records. The other voters copy them from it.
+audit-fetch-incomplete = THE NODE STILL LACKS { $count } OF THEM, which this backup does not have completely. Try another copy of the backup, or the backup for an earlier key.

@@ -19,6 +19,7 @@ backup-trail-positions-later = các bản ghi từ { $first } trở đi (nếu c
 restore-trail-absent = BẢN SAO LƯU NÀY KHÔNG CHỨA NHẬT KÝ TRUY CẬP. Thông tin ai đã đọc dữ liệu của ai không được khôi phục.
 restore-trail-restored = Đã khôi phục và kiểm tra nhật ký truy cập: { $summary }.
 restore-trail-unsigned = { $count } bản ghi cuối chưa được ký: có thể tìm kiếm, nhưng không thể chứng minh hay xuất ra tệp.
+restore-trail-deferred = { $count } BẢN GHI TRUY CẬP CŨ HƠN VẪN CHỈ CÓ TRONG BẢN SAO LƯU. Hãy giữ bản sao lưu, và khi nút đã chạy, lấy lại chúng bằng `dancu audit fetch BACKUP --key FILE`.
 restore-trail-undone = Nhật ký truy cập vẫn giữ bản ghi của { $count } yêu cầu ghi mà lần khôi phục này đã hoàn tác.
 restore-trail-missing = PHẦN NHẬT KÝ TRUY CẬP BỊ THIẾU:
 restore-trail-problem = NHẬT KÝ TRUY CẬP: { $problem }
@@ -36,3 +37,9 @@ backup-continued = bản sao lưu của cụm này được tiếp tục với k
 backup-replaced = cơ sở dữ liệu tiếp tục trong bản sao lưu của cụm { $cluster }
 backup-test-copy = bản sao thử: không có lần ghi nào của riêng nó
 backup-newer-key = Cụm này có bản sao lưu mới hơn cho một khóa khác, { $key }. Nếu `backup.key` đã được thay, hãy diễn tập với khóa đó: bản sao lưu của khóa cũ không thể theo kịp cụm.
+
+## `dancu audit fetch`
+
+audit-fetched = Số bản ghi truy cập đã tải về và kiểm tra: { $count }.
+audit-fetch-complete = Nút đã có mọi bản ghi đã niêm phong và đã ký. Các nút bỏ phiếu khác sẽ sao chép từ nút này.
+audit-fetch-incomplete = NÚT VẪN THIẾU { $count } BẢN GHI mà bản sao lưu này không có đầy đủ. Hãy thử một bản sao khác của bản sao lưu, hoặc bản sao lưu cho một khóa trước đó.

@@ -15,7 +15,10 @@ use dancu_proto::store::Blank;
 use dancu_proto::store::reply::Reply;
 
 use crate::command::view::{Counters, Decision, Effect, Step, Stop, View, decision};
-use crate::level::VERSION_4;
+use crate::level::{VERSION_4, VERSION_6};
+
+/// A node's clock counts as far behind if its checkpoint seems to be this old.
+const CLOCK_TOLERANCE_MS: u64 = 3_600_000;
 
 /// Records a checkpoint. Repeating the latest checkpoint changes nothing.
 pub(crate) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) -> Step<V, Decision> {
@@ -55,6 +58,11 @@ pub(crate) fn commit<V: View>(view: &V, counters: Counters, given: &Checkpoint) 
             kept.note_signature.clear();
         }
         *last = Some(kept);
+        // The node's records seem older than they are, which must not shorten their retention.
+        if counters.level >= VERSION_6 && given.time_ms.saturating_add(CLOCK_TOLERANCE_MS) < counters.time_ms
+        {
+            row.clock_behind_at_ms = counters.time_ms;
+        }
         vec![Effect::PutAuditLog { id, row }]
     };
     Ok(decision(effects, Reply::Checkpointed(Blank {}), counters))

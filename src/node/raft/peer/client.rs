@@ -10,11 +10,12 @@ use bytes::Bytes;
 use dancu_proto::cluster::{Member, NodeStatus};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse,
-    ConfirmRequest, ConfirmResponse, DrainRequest, FenceRequest, FenceResponse, HoldLevelRequest,
-    IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, NodeStatusRequest, ReadAuditExcerptRequest,
-    ReadAuditRequest, ReadAuditResponse, ReadIndexRequest, ReadIndexResponse,
+    ConfirmRequest, ConfirmResponse, DrainRequest, DrainResponse, FenceRequest, FenceResponse,
+    HoldLevelRequest, IdentifyRequest, IdentifyResponse, ListAuditLogsRequest, ListAuditLogsResponse,
+    NodeStatusRequest, ReadAuditExcerptRequest, ReadAuditRequest, ReadAuditResponse, ReadIndexRequest,
+    ReadIndexResponse,
 };
-use dancu_proto::store::{AuditExcerpt, AuditLogExtent, Command, Reply, Sender};
+use dancu_proto::store::{AuditExcerpt, Command, Reply, Sender};
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::time::Instant;
@@ -321,8 +322,9 @@ impl PeerCalls {
     ///
     /// # Errors
     /// The call's status; `UNIMPLEMENTED` from earlier versions.
-    pub(crate) async fn drain(&self, member: &Member) -> Result<Vec<AuditLogExtent>, Status> {
-        Ok(self.to(member)?.drain(DrainRequest {}).await?.into_inner().logs)
+    pub(crate) async fn drain(&self, member: &Member) -> Result<ListAuditLogsResponse, Status> {
+        let DrainResponse { logs, missing } = self.to(member)?.drain(DrainRequest {}).await?.into_inner();
+        Ok(ListAuditLogsResponse { logs, missing })
     }
 
     /// Asks a member which audit logs it has, within `timeout`.
@@ -333,9 +335,9 @@ impl PeerCalls {
         &self,
         member: &Member,
         timeout: Duration,
-    ) -> Result<Vec<AuditLogExtent>, Status> {
+    ) -> Result<ListAuditLogsResponse, Status> {
         let request = timed(ListAuditLogsRequest {}, timeout);
-        Ok(self.to(member)?.list_audit_logs(request).await?.into_inner().logs)
+        Ok(self.to(member)?.list_audit_logs(request).await?.into_inner())
     }
 
     /// Asks a member for an excerpt of the audit log of any node, within `timeout`.

@@ -468,22 +468,25 @@ impl Peer for PeerService {
         request: Request<ListAuditLogsRequest>,
     ) -> Result<Response<ListAuditLogsResponse>, Status> {
         let (replica, _) = self.admit(Rpc::ListAuditLogs, &request).await?;
-        Ok(Response::new(ListAuditLogsResponse { logs: audit_copies::list(&replica).await? }))
+        Ok(Response::new(audit_copies::list(&replica).await?.0))
     }
 
     async fn read_audit_excerpt(
         &self,
         request: Request<ReadAuditExcerptRequest>,
     ) -> Result<Response<ReadAuditExcerptResponse>, Status> {
-        let (replica, _) = self.admit(Rpc::ReadAuditExcerpt, &request).await?;
+        let (replica, peer) = self.admit(Rpc::ReadAuditExcerpt, &request).await?;
         let ReadAuditExcerptRequest { node_id, from, max_bytes } = request.into_inner();
+        let rule = trust::Rule::of_excerpt(node_id == peer.id);
+        replica.authorize(&peer, rule).map_err(Status::permission_denied)?;
         let excerpt = audit_copies::read(&replica, node_id, from, max_bytes).await?;
         Ok(Response::new(ReadAuditExcerptResponse { excerpt: Some(excerpt) }))
     }
 
     async fn drain(&self, request: Request<DrainRequest>) -> Result<Response<DrainResponse>, Status> {
         let (replica, _) = self.admit(Rpc::Drain, &request).await?;
-        Ok(Response::new(DrainResponse { logs: draining::stop_serving(&replica).await? }))
+        let ListAuditLogsResponse { logs, missing } = draining::stop_serving(&replica).await?.0;
+        Ok(Response::new(DrainResponse { logs, missing }))
     }
 
     async fn identify(

@@ -9,6 +9,7 @@ use dancu_domain::validate;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, Sender};
 use dancu_runtime::config::RaftConfig;
+use dancu_store::audit::record::VIA_GATEWAY;
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -19,8 +20,6 @@ use crate::raft::error::ProposeError;
 use crate::raft::proposer::Submission;
 use crate::raft::replica::Replica;
 
-/// In the caller of an audit record, this separates an agency from its gateway.
-pub const VIA_GATEWAY: &str = " via gateway ";
 /// The writes that a restricted node may have in the queue: half of what the leader accepts however slow it is.
 const QUEUED_WRITES: usize = 128;
 /// Such a node gets at most the size of the queue divided by this number, or else one command at a time.

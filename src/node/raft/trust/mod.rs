@@ -34,7 +34,6 @@ use dancu_proto::peer::admin_request;
 use dancu_proto::store::Command;
 use dancu_runtime::config::NodeConfig;
 
-pub(crate) use self::forwarded::VIA_GATEWAY;
 pub(crate) use self::standing::{Peer, Standing};
 pub(crate) use self::table::{Rpc, Rule, Verdict, Who};
 use super::replica::Replica;

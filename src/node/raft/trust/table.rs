@@ -92,7 +92,9 @@ impl<'a> Rule<'a> {
             Rpc::PreVote => Who::Candidates,
             Rpc::ReadAudit | Rpc::Fence => Who::Voters,
             Rpc::HoldLevel => Who::Administrators,
-            Rpc::ListAuditLogs | Rpc::ReadAuditExcerpt => Who::AuditReaders,
+            Rpc::ListAuditLogs => Who::AuditReaders,
+            // The log that it names has a row of its own.
+            Rpc::ReadAuditExcerpt => Who::Members,
             Rpc::ReadIndex | Rpc::Confirm => Who::Members,
             // Each command or request in these has a row of its own.
             Rpc::Forward | Rpc::ForwardStream | Rpc::Admin => Who::Members,
@@ -102,6 +104,14 @@ impl<'a> Rule<'a> {
             Rpc::Adopt => Who::Anyone,
         };
         Self { what: rpc.name(), who }
+    }
+
+    /// A node may get back the records of its own log, to repair them.
+    pub fn of_excerpt(is_own_log: bool) -> Self {
+        Self {
+            what: Rpc::ReadAuditExcerpt.name(),
+            who: if is_own_log { Who::Members } else { Who::AuditReaders },
+        }
     }
 
     pub fn of_command(command: &'a Command) -> Self {
@@ -133,7 +143,10 @@ impl<'a> Rule<'a> {
             | Op::ConfirmRecovery(_) => ("policy changes", Who::Administrators),
             // A voter may have lost the leadership while it was adding or removing a node.
             Op::AllocateNode(_) | Op::RetireNode(_) => ("changes of node IDs", Who::Voters),
+            Op::SealAuditSegment(_) => ("segments of the audit trail", Who::Voters),
             Op::CompactHistory(_)
+            | Op::ExpireAuditSegments(_)
+            | Op::ExpireRows(_)
             | Op::IndexResidents(_)
             | Op::BeginCluster(_)
             | Op::Restrict(_)

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `history` | AccessHistory, Query |
 //! | `disclosure` | DiscloseAccesses |
+//! | `search` | what those three share |
 //! | `export` | Export |
 //! | this file | GetCheckpoint, ProveInclusion, ProveConsistency |
 
 mod disclosure;
 mod export;
 mod history;
+mod search;
 
 use std::sync::Arc;
 
@@ -92,7 +94,10 @@ async fn inclusion(call: &Lookup, request: ProveInclusionRequest) -> Result<Prov
     if position >= size || position < segments.first() {
         return Err(unknown("position", api::AUDIT_RECORD_NOT_FOUND));
     }
-    let looked = read_log_blocking(move || {
+    if !segments.held().contains(position) {
+        return Err(unknown("position", api::AUDIT_COPY_INCOMPLETE));
+    }
+    let looked = read_proof(segments, position, move |segments| {
         let path = merkle::inclusion(position, size, |level, index| segments.tree.subtree(level, index))?;
         let record = segments.read(position, 0)?.into_iter().next().map(|(_, record)| record);
         Ok((record.unwrap_or_default(), path))
@@ -124,11 +129,27 @@ async fn consistency(
     if earlier > size {
         return Err(unknown("earlier_size", api::AUDIT_SIZE_NOT_COVERED));
     }
-    let path = read_log_blocking(move || {
+    let path = read_proof(segments, earlier, move |segments| {
         Ok(merkle::consistency(earlier, size, |level, index| segments.tree.subtree(level, index))?)
     });
     let path = merkle::to_bytes(&path.await?);
     Ok(ProveConsistencyResponse { path, checkpoint: Some(checkpoint) })
+}
+
+/// Reads a proof about the records from a position on. It may need the hashes of records that this node lacks.
+async fn read_proof<T: Send + 'static>(
+    segments: Arc<Segments>,
+    from: u64,
+    read: impl FnOnce(&Segments) -> Result<T, AuditError> + Send + 'static,
+) -> Result<T, Status> {
+    read_log_blocking(move || match read(&segments) {
+        Err(_) if from < segments.first() => Ok(Err(unknown("earlier_size", api::AUDIT_RECORD_NOT_FOUND))),
+        Err(_) if !segments.held().covers(from..segments.size()) => {
+            Ok(Err(unknown("node_id", api::AUDIT_COPY_INCOMPLETE)))
+        }
+        read => read.map(Ok),
+    })
+    .await?
 }
 
 /// Reads a log on a thread that may block on the disk.

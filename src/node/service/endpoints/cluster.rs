@@ -61,6 +61,8 @@ service! {
     order withdraw_receipt_keys(WithdrawReceiptKeysRequest) -> WithdrawReceiptKeysResponse = async |order, it| {
         Ok(order.run_on_leader(Op::WithdrawKeys(it)).await?.withdrawn.unwrap_or_default())
     };
+    order supply_audit_records(SupplyAuditRecordsRequest) -> SupplyAuditRecordsResponse =
+        async |order, it| order.within(Box::pin(order.node.supply_audit_records(it))).await;
     order hold_level(HoldLevelRequest) -> HoldLevelResponse = async |order, _| {
         order.check_forwarding(None)?;
         order.within(async { order.node.replica()?.hold_everywhere().await }).await

@@ -3,12 +3,13 @@
 //! The task reads the logs from the central nodes, which have copies of all of them, and from this node itself. A provincial node
 //! passes the records through memory, and never stores the logs of other nodes.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Weak;
 use std::time::Duration;
 
 use dancu_proto::cluster::Member;
-use dancu_proto::store::{AuditExcerpt, AuditLogExtent};
+use dancu_proto::store::AuditExcerpt;
 use dancu_sha256::hex;
 use futures::future::join_all;
 use tokio::time::Instant;
@@ -19,6 +20,7 @@ use crate::raft::leader;
 use crate::raft::replica::{Replica, upgrade_after};
 use crate::tasks::audit_copies;
 use crate::tasks::audit_fetch::CHUNK_TIMEOUT;
+use crate::tasks::audit_listing::Listing;
 use dancu_store::backup::trail::{LogState, Logs, Manifest, TrailArchiver};
 use dancu_store::backup::{Archive, BackupError};
 
@@ -29,7 +31,7 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 struct Sources<'a> {
     replica: &'a Replica,
     /// The member is `None` for this node.
-    lists: Vec<(Option<Member>, Vec<AuditLogExtent>)>,
+    lists: Vec<(Option<Member>, Listing)>,
     /// Why no central node has listed its logs; `None` if one has.
     unreached: Option<String>,
 }
@@ -96,7 +98,7 @@ impl<'a> Sources<'a> {
         let asking: Vec<_> = voters
             .map(|(voter, _)| async move {
                 let listed = replica.calls.list_audit_logs(&voter, LIST_TIMEOUT).await;
-                (Some(voter), listed)
+                (Some(voter), listed.map(Listing))
             })
             .collect();
         let own = (None, audit_copies::list(replica).await);
@@ -122,7 +124,7 @@ impl<'a> Sources<'a> {
     /// Combines the lists. Has no logs if auditing is off on all these nodes.
     fn manifest(&self, at_ms: u64) -> Result<Manifest, BackupError> {
         let mut logs = BTreeMap::<u64, LogState>::new();
-        for copy in self.lists.iter().flat_map(|(_, logs)| logs) {
+        for copy in self.lists.iter().flat_map(|(_, listing)| &listing.0.logs) {
             let log = logs.entry(copy.node_id).or_default();
             if copy.size > 0 {
                 log.first = if log.size == 0 { copy.first } else { log.first.min(copy.first) };
@@ -149,11 +151,13 @@ impl Logs for Sources<'_> {
     /// Asks the nodes that have the record, beginning with the one whose copy is the most complete.
     async fn read(&self, node_id: u64, from: u64) -> Result<AuditExcerpt, String> {
         let mut holders = Vec::new();
-        for (member, logs) in &self.lists {
-            let copy = logs.iter().find(|copy| copy.node_id == node_id && from < copy.size);
-            holders.extend(copy.map(|copy| (member.as_ref(), *copy)));
+        for (member, listing) in &self.lists {
+            let copy = listing.held(node_id).next(from).zip(listing.log(node_id));
+            holders.extend(
+                copy.map(|(held, copy)| (member.as_ref(), (held.start, Reverse((copy.signed, copy.size))))),
+            );
         }
-        holders.sort_by_key(|(_, copy)| (copy.first.max(from), std::cmp::Reverse((copy.signed, copy.size))));
+        holders.sort_by_key(|(_, rank)| *rank);
         let mut failure = Status::not_found(format!("no central node has its record {from}"));
         for (member, _) in holders {
             let read = match member {
@@ -168,5 +172,10 @@ impl Logs for Sources<'_> {
             }
         }
         Err(failure.message().to_owned())
+    }
+
+    fn next_readable(&self, node_id: u64, from: u64) -> u64 {
+        let next = self.lists.iter().filter_map(|(_, listing)| listing.held(node_id).next(from));
+        next.map(|held| held.start).min().unwrap_or(u64::MAX)
     }
 }

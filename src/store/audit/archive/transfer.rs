@@ -4,9 +4,10 @@ use dancu_proto::registry::Checkpoint;
 use dancu_proto::store::{AuditExcerpt, AuditLogExtent};
 use dancu_runtime::machine::now_ms;
 
-use super::{Archive, Coverage, INDEX};
+use super::indexing::INDEX;
+use super::{Archive, Coverage};
 use crate::audit::checkpoint::{self, Kept};
-use crate::audit::gaps::Present;
+use crate::audit::gaps::{Present, credible};
 use crate::audit::log::{Owner, frame};
 use crate::audit::merkle::Frontier;
 use crate::audit::{Audit, AuditError, excerpt, record};
@@ -33,8 +34,8 @@ impl Audit {
         } else {
             self.archive.coverage(node_id).ok()?
         };
-        let signed = self.with_kept(node_id, Kept::covered).ok()?;
         let (first, size) = (segments.first(), segments.size());
+        let signed = self.with_kept(node_id, Kept::covered).ok()?;
         Some(AuditLogExtent {
             node_id,
             first,
@@ -50,14 +51,14 @@ impl Audit {
     pub fn present(&self, node_id: u64) -> Present {
         let Ok(Some(segments)) = self.segments_of(node_id) else { return Present::default() };
         let (first, size) = (segments.first(), segments.size());
-        Present { first, size, last_ms: self.time_of(node_id, size.saturating_sub(1)).unwrap_or(0) }
+        let last_ms = self.time_of(node_id, size.saturating_sub(1)).unwrap_or(0);
+        Present { first, size, last_ms: credible(last_ms, now_ms()) }
     }
 
     /// The time of a record, if it can be read. Blocks.
     #[doc(hidden)]
     pub fn time_of(&self, node_id: u64, position: u64) -> Option<u64> {
-        let (position, bytes) =
-            self.segments_of(node_id).ok()??.read(position, 0).ok()?.into_iter().next()?;
+        let (position, bytes) = self.existing(node_id).ok()?.read(position, 0).ok()?.into_iter().next()?;
         Some(record::outline(&bytes, node_id, position).ok()?.time_ms)
     }
 
@@ -68,26 +69,31 @@ impl Audit {
         self.with_kept(node_id, |kept| kept.last().cloned()).ok()?
     }
 
-    /// Reads about `max_bytes` of a log's records, starting at `from` or at the first record that still exists. Blocks.
+    /// Reads about `max_bytes` of a log's records, starting at `from` or at the next record that this node has. Blocks.
     ///
     /// # Errors
     /// `Closed` if this node has no usable copy of the log, `Damaged`, and disk failures.
     #[doc(hidden)]
     pub fn excerpt(&self, node_id: u64, from: u64, max_bytes: usize) -> Result<AuditExcerpt, AuditError> {
-        let segments = self.segments_of(node_id)?;
-        let segments =
-            segments.ok_or_else(|| AuditError::Closed(format!("there is no copy of log {node_id}")))?;
-        let first = from.max(segments.first()).min(segments.size());
+        let segments = self.existing(node_id)?;
+        let size = segments.size();
+        let first = segments.held().next(from).map_or(size, |held| held.start);
         let (mut frames, mut end) = (Vec::new(), first);
-        segments.visit(first, max_bytes, |position, record| {
+        let mut checkpoints = segments.visit_with_checkpoints(first, max_bytes, |position, record| {
             frame::put(&mut frames, |frames| frames.extend_from_slice(record));
             end = position + 1;
         })?;
-        let mut checkpoints = match self.with_kept(node_id, |kept| kept.recent_after(first))? {
-            Some(recent) => recent,
-            None => checkpoint::kept(&self.folder_of(node_id))?,
-        };
+        // Those from before the tail are in the sealed segments.
+        checkpoints.extend(
+            match self.with_kept(node_id, |kept| kept.recent_after(first.max(segments.tail_first())))? {
+                Some(recent) => recent,
+                None if end <= segments.tail_first() => Vec::new(),
+                None => checkpoint::kept(&self.folder_of(node_id))?,
+            },
+        );
         checkpoints.retain(|checkpoint| first < checkpoint.size && checkpoint.size <= end);
+        checkpoints.sort_by_key(|checkpoint| checkpoint.size);
+        checkpoints.dedup_by_key(|checkpoint| checkpoint.size);
         Ok(AuditExcerpt {
             cluster_id: self.owner.cluster_id.clone(),
             node_id,
@@ -117,7 +123,11 @@ impl Audit {
         self.archive.store(excerpt, known)
     }
 
-    fn with_kept<T>(&self, node_id: u64, read: impl FnOnce(&Kept) -> T) -> Result<T, AuditError> {
+    pub(in crate::audit) fn with_kept<T>(
+        &self,
+        node_id: u64,
+        read: impl FnOnce(&Kept) -> T,
+    ) -> Result<T, AuditError> {
         if node_id == self.owner.node_id {
             let own = self.own()?;
             let kept = own.kept.lock();

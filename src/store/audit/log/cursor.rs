@@ -6,6 +6,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 use super::segments::Segments;
 use crate::audit::error::AuditError;
 
@@ -17,7 +19,7 @@ const KEPT_BYTES: usize = 1 << 20;
 pub struct Cursor {
     segments: Arc<Segments>,
     /// Consecutive records, the last of which is at the position `last`.
-    kept: VecDeque<Vec<u8>>,
+    kept: VecDeque<Bytes>,
     last: u64,
 }
 
@@ -27,7 +29,7 @@ impl Cursor {
         Self { segments, kept: VecDeque::new(), last: 0 }
     }
 
-    /// The record at a position; `None` if it has been deleted, or is not durable yet. Blocks.
+    /// The record at a position; `None` if it is missing, or is not durable yet. Blocks.
     ///
     /// # Errors
     /// `Damaged` if the record, or one on the way to it, is damaged. Disk failures.
@@ -41,22 +43,23 @@ impl Cursor {
 
     fn kept_at(&self, position: u64) -> Option<&[u8]> {
         let distance = usize::try_from(self.last.checked_sub(position)?).ok()?;
-        self.kept.iter().nth_back(distance).map(Vec::as_slice)
+        self.kept.iter().nth_back(distance).map(AsRef::as_ref)
     }
 
-    fn read_up_to(&self, position: u64) -> Result<VecDeque<Vec<u8>>, AuditError> {
-        let (mut records, mut bytes) = (VecDeque::<Vec<u8>>::new(), 0);
+    fn read_up_to(&self, position: u64) -> Result<VecDeque<Bytes>, AuditError> {
+        let (mut records, mut bytes) = (VecDeque::<Bytes>::new(), 0);
         let visited = self.segments.visit_up_to(position, |record| {
             while bytes > KEPT_BYTES {
                 bytes -= records.pop_front().unwrap_or_default().len();
             }
             bytes += record.len();
-            records.push_back(record.to_vec());
+            records.push_back(record);
         });
         match visited {
             Ok(()) => Ok(records),
-            // The segment was deleted in the meantime.
+            // The file was deleted in the meantime, and its records have expired or are sealed.
             Err(_) if position < self.segments.first() => Ok(VecDeque::new()),
+            Err(_) if self.segments.sealed().held().contains(position) => self.read_up_to(position),
             Err(error) => Err(error),
         }
     }
@@ -107,7 +110,7 @@ mod tests {
         let mut cursor = Cursor::new(disk.segments().clone());
         for position in (0..50).rev() {
             assert!(cursor.get(position).unwrap() == Some(&record(position)[..]), "{position}");
-            assert!(cursor.kept.iter().map(Vec::len).sum::<usize>() <= KEPT_BYTES + size(0));
+            assert!(cursor.kept.iter().map(Bytes::len).sum::<usize>() <= KEPT_BYTES + size(0));
         }
     }
 }

@@ -34,9 +34,10 @@ use super::segments::{self, Head, Segment, Segments};
 use super::tree::Tree;
 use crate::audit::error::AuditError;
 use crate::audit::merkle::{self, Frontier};
+use crate::audit::sealed::SealedSegments;
 use crate::storage::codec;
 use crate::storage::error::StorageError;
-use crate::storage::files::{create_dir, fsync_dir, write_atomically};
+use crate::storage::files::{create_dir, write_atomically};
 
 /// The number of zero bytes to preallocate, unless the segment size is smaller.
 const PREALLOCATE_BYTES: u64 = 1 << 20;
@@ -123,12 +124,13 @@ impl Disk {
             let Owner { cluster_id, node_id } = found;
             return Err(AuditError::Foreign { folder: folder.to_owned(), node_id, cluster_id });
         }
-        let tree = Tree::open(folder)?;
+        let mut tree = Tree::open(folder)?;
         let whole = tree.frontier(last.first).ok().filter(|kept| *kept == before);
         if whole.is_none() {
             let what = folder.join("tree").display().to_string();
             Err(StorageError::corrupt(what, "it does not match the head of the last file"))?;
         }
+        tree.sealed = SealedSegments::open(folder, files)?;
         let file = last.writer()?;
         let (frontier, length, hashes) = scan((&last, &file), before, &mark, folder)?;
         tree.write(last.first, &hashes)?;
@@ -169,6 +171,17 @@ impl Disk {
         self.segments.tree.begin_after(before)?;
         begin(&self.folder, &self.owner, before, &self.files)?;
         *self = Self::open_with(&self.folder, &self.owner, self.segment_bytes, &self.files)?;
+        Ok(())
+    }
+
+    /// Continues the log at a later position, and deletes its tail. After a failure, the caller must not write to this log again.
+    pub(in crate::audit) fn restart_after(&mut self, before: &Frontier) -> Result<(), AuditError> {
+        // After a crash between these steps, the skipped records count as damaged until their sealed segments have been fetched.
+        self.segments.tree.begin_after(before)?;
+        begin(&self.folder, &self.owner, before, &self.files)?;
+        let next = Self::open_with(&self.folder, &self.owner, self.segment_bytes, &self.files)?;
+        next.segments.drop_tail_before(before.size())?;
+        *self = next;
         Ok(())
     }
 
@@ -214,7 +227,7 @@ impl Disk {
     }
 
     /// Starts the next segment. If the last one has no records, the new file replaces it.
-    fn roll(&mut self) -> Result<(), StorageError> {
+    pub(in crate::audit) fn roll(&mut self) -> Result<(), StorageError> {
         self.segments.tree.sync()?;
         self.trim().map_err(StorageError::io("cut", &self.last.path))?;
         begin(&self.folder, &self.owner, &self.frontier, &self.files)?;
@@ -253,17 +266,7 @@ impl Disk {
     /// # Errors
     /// Disk failures.
     pub fn forget(&mut self, position: u64) -> Result<u64, StorageError> {
-        let mut gone = 0;
-        let position = position.min(self.frontier.size().saturating_sub(1));
-        while self.segments.files().get(1).is_some_and(|second| second.first <= position) {
-            let Some(file) = self.segments.remove_first() else { break };
-            std::fs::remove_file(&file.path).map_err(StorageError::io("remove", &file.path))?;
-            gone += 1;
-        }
-        if gone > 0 {
-            fsync_dir(&self.folder)?;
-        }
-        Ok(gone)
+        self.segments.remove_before(position.min(self.frontier.size().saturating_sub(1)))
     }
 }
 

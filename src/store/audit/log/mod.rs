@@ -1,4 +1,4 @@
-//! An append-only log of audit records, stored as a directory of segment files and written with group commit.
+//! An append-only log of audit records. Its newest records, the *tail*, are in a few files that are written with group commit.
 //!
 //! An append adds the record to a buffer and returns its position. The buffered records form a batch, which is stored with one
 //! write and one `fdatasync`. The log then updates its count of durable records and wakes the callers that wait for them.
@@ -73,6 +73,7 @@ use self::disk::Disk;
 use self::segments::Segments;
 use super::error::AuditError;
 use crate::storage::codec;
+use crate::storage::error::StorageError;
 
 /// The reason reported when a healthy log is closed at shutdown.
 const STOPPING: &str = "this node is stopping";
@@ -197,13 +198,17 @@ impl Writer {
                 self.metrics.observe_audit(elapsed, records, bytes, size);
                 self.progress.send_modify(|progress| progress.records = size);
             }
-            Err(error) => {
-                self.metrics.audit_closed.set(1);
-                tracing::error!(%error, "the audit log cannot be written: this node no longer serves reads");
-                let reason = error.to_string();
-                self.end(&reason, AuditError::from(error).is_full());
-            }
+            Err(error) => drop(self.fail(error)),
         }
+    }
+
+    /// Closes the log after a failure of the disk.
+    fn fail(&self, error: StorageError) -> AuditError {
+        self.metrics.audit_closed.set(1);
+        tracing::error!(%error, "the audit log cannot be written: this node no longer serves reads");
+        let error = AuditError::from(error);
+        self.end(&error.to_string(), error.is_full());
+        error
     }
 
     /// Closes the log. Neither pending nor future records will become durable.
@@ -364,6 +369,13 @@ impl Log {
             disk.forget(position)?;
         }
         Ok(())
+    }
+
+    /// Starts the next file of the tail. A failure closes the log, like that of a write. Blocks.
+    pub(super) fn roll(&self) -> Result<(), AuditError> {
+        let mut disk = self.writer.blocking_disk();
+        let Some(disk) = disk.as_mut().filter(|_| self.closed().is_none()) else { return Ok(()) };
+        disk.roll().map_err(|error| self.writer.fail(error))
     }
 
     /// Rejects further records, or accepts them again. Returns the number of records accepted so far.

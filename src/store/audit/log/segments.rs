@@ -1,6 +1,6 @@
-//! Reads the segment files of an audit log. Records that are already durable may be read while new ones are being appended.
+//! Reads an audit log, which consists of sealed segments (see `sealed`) and a tail. Records that are already durable may be read while new ones are being appended.
 //!
-//! A segment is a sequence of checksummed frames, and is named after the position of its first record:
+//! A segment of the tail is a sequence of checksummed frames, and is named after the position of its first record:
 //!
 //! ```text
 //! file name                   frames
@@ -15,12 +15,15 @@
 //! With a master key, the whole file is encrypted. All offsets refer to its plaintext.
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
+use bytes::Bytes;
 use dancu_encryption::{File, Files};
+use dancu_proto::registry::Checkpoint;
 use dancu_proto::store::AuditSegment;
 use parking_lot::{Mutex, RwLock};
 
@@ -29,8 +32,11 @@ use super::frame::{Found, Frames};
 use super::tree::Tree;
 use crate::audit::error::AuditError;
 use crate::audit::merkle::Frontier;
+use crate::audit::sealed::{Block, SealedSegments};
 use crate::storage::codec;
 use crate::storage::error::StorageError;
+use crate::storage::files::{fsync_dir, remove};
+use crate::storage::ranges::Ranges;
 
 /// The sparse in-memory index holds the offset of one in this many records.
 const STRIDE: u64 = 256;
@@ -135,11 +141,7 @@ impl Segment {
 
     /// The time since the last write, or `None` if the operating system does not report it.
     pub fn age(&self) -> Option<Duration> {
-        self.written_at()?.elapsed().ok()
-    }
-
-    pub(crate) fn written_at(&self) -> Option<SystemTime> {
-        std::fs::metadata(&self.path).ok()?.modified().ok()
+        std::fs::metadata(&self.path).ok()?.modified().ok()?.elapsed().ok()
     }
 
     /// Adds a record's offset to the sparse index. Must be called in the order of the records.
@@ -208,20 +210,23 @@ impl Segment {
 
 /// All segments of a log, and the range of records that may be read.
 pub struct Segments {
+    /// The tail.
     files: RwLock<Vec<Arc<Segment>>>,
     /// The tree over the records.
     pub tree: Tree,
     /// Number of durable records.
     size: AtomicU64,
-    /// The first record that still exists.
+    /// The first record of the tail.
     first: AtomicU64,
+    /// The records of the tail that could not be read.
+    damaged: Mutex<Ranges>,
 }
 
 impl Segments {
     /// Creates the list from segments in ascending order, for a log of `size` records.
     pub fn new(files: Vec<Arc<Segment>>, tree: Tree, size: u64) -> Self {
         let first = files.first().map_or(0, |file| file.first).into();
-        Self { files: RwLock::new(files), tree, size: size.into(), first }
+        Self { files: RwLock::new(files), tree, size: size.into(), first, damaged: Mutex::default() }
     }
 
     /// Number of durable records.
@@ -231,7 +236,54 @@ impl Segments {
 
     /// The first record that still exists.
     pub fn first(&self) -> u64 {
+        // In this order, because a record is sealed before it leaves the tail.
+        let tail = self.tail_first();
+        self.sealed().first().map_or(tail, |sealed| sealed.min(tail))
+    }
+
+    /// The first record of the tail.
+    #[doc(hidden)]
+    pub fn tail_first(&self) -> u64 {
         self.first.load(Ordering::Acquire)
+    }
+
+    /// The sealed segments.
+    #[doc(hidden)]
+    pub fn sealed(&self) -> &SealedSegments {
+        &self.tree.sealed
+    }
+
+    /// The records that can be read, as far as is known.
+    #[doc(hidden)]
+    pub fn held(&self) -> Ranges {
+        let size = self.size();
+        let tail = Ranges::from(self.tail_first()..size).without(&self.damaged.lock());
+        tail.with(&self.sealed().held()).within(&(0..size).into())
+    }
+
+    /// The records that are in a file, but cannot be read.
+    #[doc(hidden)]
+    pub fn damaged(&self) -> Ranges {
+        let tail = self.damaged.lock().clone().within(&(self.tail_first()..self.size()).into());
+        tail.with(&self.sealed().unused()).without(&self.held())
+    }
+
+    pub(in crate::audit) fn mark_damaged(&self, records: Range<u64>) {
+        self.damaged.lock().insert(records);
+    }
+
+    /// The size of the tail's files that have some of these records, and no later ones. Blocks.
+    pub(in crate::audit) fn closed_bytes(&self, records: &Range<u64>) -> u64 {
+        /// A tail with more such files is long enough, whatever their size.
+        const ENOUGH: usize = 64;
+        let closed: Vec<_> = {
+            let files = self.files.read();
+            let from = files.partition_point(|file| file.first <= records.start).saturating_sub(1);
+            let pairs = files[from..].windows(2).take_while(|pair| pair[1].first <= records.end);
+            pairs.take(ENOUGH).map(|pair| pair[0].clone()).collect()
+        };
+        let size = |file: &Arc<Segment>| std::fs::metadata(&file.path).map_or(0, |it| it.len());
+        if closed.len() == ENOUGH { u64::MAX } else { closed.iter().map(size).sum() }
     }
 
     /// Sets the number of durable records.
@@ -251,23 +303,97 @@ impl Segments {
         }
     }
 
-    /// The files, in order.
+    /// The files of the tail, in order.
     pub fn files(&self) -> Vec<Arc<Segment>> {
         self.files.read().clone()
     }
 
+    /// The file of the tail that has a position, and the position after its last record.
+    fn tail_file(&self, position: u64) -> Option<(Arc<Segment>, u64)> {
+        let (size, files) = (self.size(), self.files.read());
+        let next = files.partition_point(|file| file.first <= position);
+        let end = files.get(next).map_or(size, |next| next.first.min(size));
+        files[..next].last().filter(|_| position < end).map(|file| (file.clone(), end))
+    }
+
+    /// Like [`Segment::visit`], and remembers which records cannot be read. `end` is the end of the file.
+    fn visit_tail(
+        &self,
+        (file, end): (&Segment, u64),
+        from: u64,
+        each: impl FnMut(u64, &[u8]) -> bool,
+    ) -> Result<(), AuditError> {
+        file.visit(from, end, each).inspect_err(|error| {
+            let first = if let AuditError::Damaged { position, .. } = error { *position } else { file.first };
+            let mut damaged = self.damaged.lock();
+            if file.first >= self.tail_first() && !damaged.covers(first..end) {
+                tracing::warn!(file = %file.path.display(), position = first, "records of the audit trail are unreadable");
+                damaged.insert(first..end);
+            }
+        })
+    }
+
+    /// Reads the file of the tail that starts at a position, and returns the size of its intact records. Blocks.
+    #[doc(hidden)]
+    pub fn check_tail(&self, first: u64) -> u64 {
+        let mut bytes = 0;
+        if let Some((file, end)) = self.tail_file(first) {
+            // The log remembers a failure.
+            drop(self.visit_tail((&file, end), first, |_, record| {
+                bytes += record.len() as u64;
+                true
+            }));
+        }
+        bytes
+    }
+
+    /// Reads the block of a sealed segment that has a position. Returns `None` if the tail must be read instead.
+    fn block(&self, position: u64) -> Result<Option<Block>, StorageError> {
+        self.sealed().block(position).or_else(|error| self.tail_file(position).map(|_| None).ok_or(error))
+    }
+
     /// Calls `each` for a record and those before it that must be read to reach it, in their order. Calls it for none if the log lacks
     /// the record.
-    pub(super) fn visit_up_to(&self, position: u64, mut each: impl FnMut(&[u8])) -> Result<(), AuditError> {
-        let file = {
-            let files = self.files.read();
-            files[..files.partition_point(|file| file.first <= position)].last().cloned()
-        };
-        let Some(file) = file.filter(|_| position < self.size()) else { return Ok(()) };
-        file.visit(position - (position - file.first) % STRIDE, position + 1, |_, record| {
-            each(record);
-            true
-        })
+    pub(super) fn visit_up_to(&self, position: u64, mut each: impl FnMut(Bytes)) -> Result<(), AuditError> {
+        if position >= self.size() {
+            return Ok(());
+        }
+        // The tail is looked up first, because a record is sealed before it leaves the tail.
+        let tail = self.tail_file(position);
+        if let Some(block) = self.block(position)? {
+            block
+                .numbered()
+                .take_while(|(at, _)| *at <= position)
+                .for_each(|(_, record)| each(record.clone()));
+        } else if let Some((file, end)) = tail {
+            self.visit_tail((&file, end), position - (position - file.first) % STRIDE, |at, record| {
+                each(Bytes::copy_from_slice(record));
+                at < position
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the files of the tail that have only records before `position`, and their hashes. Returns true if there were any.
+    pub(in crate::audit) fn drop_tail_before(&self, position: u64) -> Result<bool, StorageError> {
+        let has_dropped = self.remove_before(position)? > 0;
+        if has_dropped {
+            self.tree.release(self.tail_first());
+        }
+        Ok(has_dropped)
+    }
+
+    /// Deletes the files of the tail that have only records before `position`, and returns their number.
+    pub(super) fn remove_before(&self, position: u64) -> Result<u64, StorageError> {
+        let mut gone = 0;
+        while self.files.read().get(1).is_some_and(|second| second.first <= position) {
+            let Some(file) = self.remove_first() else { break };
+            remove(&file.path)?;
+            // Each deletion is durable before the next, so that a crash leaves no hole in the tail.
+            file.path.parent().map_or(Ok(()), fsync_dir)?;
+            gone += 1;
+        }
+        Ok(gone)
     }
 
     /// Removes the first file, unless it is the only one.
@@ -290,41 +416,49 @@ impl Segments {
         Ok(records)
     }
 
-    /// Calls `each` for the records starting at `from`, up to a total of `max_bytes`, but for at least one record if there is
-    /// any. Skips deleted records.
+    /// Calls `each` for consecutive records starting at `from`, up to a total of `max_bytes`, but for at least one record if there is
+    /// any. Skips the deleted records at the start of the log.
     ///
     /// # Errors
-    /// `Damaged` for a damaged record.
-    pub fn visit(
+    /// `Damaged` for a damaged record, and `Closed` if the record at `from` is missing.
+    pub fn visit(&self, from: u64, max_bytes: usize, each: impl FnMut(u64, &[u8])) -> Result<(), AuditError> {
+        self.visit_with_checkpoints(from, max_bytes, each).map(drop)
+    }
+
+    /// Like [`Segments::visit`]. Returns the checkpoints in the sealed blocks that it has read.
+    pub(in crate::audit) fn visit_with_checkpoints(
         &self,
         from: u64,
         max_bytes: usize,
         mut each: impl FnMut(u64, &[u8]),
-    ) -> Result<(), AuditError> {
+    ) -> Result<Vec<Checkpoint>, AuditError> {
         let (size, from) = (self.size(), from.max(self.first()));
-        let files = self.files();
-        let mut bytes = 0;
-        let begin = files.partition_point(|file| file.first <= from).saturating_sub(1);
-        for (number, file) in files.iter().enumerate().skip(begin) {
-            let end = files.get(number + 1).map_or(size, |next| next.first.min(size));
-            let visited = file.visit(from.max(file.first), end, |position, record| {
-                let is_first = bytes == 0;
+        let (mut next, mut bytes, mut is_full, mut checkpoints) = (from, 0, false, Vec::new());
+        while next < size && !is_full {
+            let (start, tail) = (next, self.tail_file(next));
+            let mut offer = |position: u64, record: &[u8]| {
                 bytes += record.len();
-                let is_wanted = is_first || bytes <= max_bytes;
-                if is_wanted {
+                is_full = position >= size || (position > from && bytes > max_bytes);
+                if !is_full {
                     each(position, record);
+                    next = position + 1;
                 }
-                is_wanted
-            });
-            // Ignore an error from a segment that was deleted in the meantime.
-            if file.first >= self.first() {
-                visited?;
-            }
-            if bytes > max_bytes {
+                !is_full
+            };
+            if let Some(block) = self.block(start)? {
+                block.numbered().skip_while(|(at, _)| *at < start).all(|(at, record)| offer(at, record));
+                checkpoints.extend(block.checkpoints);
+            } else if let Some((file, end)) = tail {
+                // A file that was sealed and deleted meanwhile is no failure.
+                self.visit_tail((&file, end), start, offer)
+                    .or_else(|error| (file.first < self.tail_first()).then_some(()).ok_or(error))?;
+            } else if start == from {
+                return Err(AuditError::Closed(format!("this node lacks its record {from}")));
+            } else {
                 break;
             }
         }
-        Ok(())
+        Ok(checkpoints)
     }
 }
 

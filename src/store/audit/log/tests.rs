@@ -433,6 +433,7 @@ fn hung_disk_blocks_at_most_one_of_several_workers() {
 
 /// Every fetch by a central node calls `has_fetched` on a worker.
 #[test]
+#[expect(deprecated)]
 fn fetches_are_noted_while_retention_waits_for_a_hung_disk() {
     let runtime = Runtime::new().unwrap();
     let _entered = runtime.enter();

@@ -5,21 +5,27 @@
 //!
 //! The hashes can be recomputed from the log's records, so the file is not synced after each append. It is synced before the
 //! log starts a new segment file. Recovery therefore has to recompute only the hashes for the last segment.
+//!
+//! The file is sparse. It has only the hashes for the log's tail, and the frontier before it. The sealed segments give the others.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use rustix::fs::{FallocateFlags, fallocate};
+
 use super::super::merkle::{self, Frontier, Hash};
+use super::super::sealed::SealedSegments;
 use crate::storage::error::StorageError;
 
-const FILE: &str = "tree";
+pub(in crate::audit) const FILE: &str = "tree";
 const HASH: u64 = 32;
 
 /// The open file.
 pub struct Tree {
     file: File,
     path: PathBuf,
+    pub(super) sealed: SealedSegments,
 }
 
 impl Tree {
@@ -32,7 +38,7 @@ impl Tree {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(false).mode(0o600);
         let file = options.open(&path).map_err(StorageError::io("open", &path))?;
-        Ok(Self { file, path })
+        Ok(Self { file, path, sealed: SealedSegments::default() })
     }
 
     /// Opens the file for reading.
@@ -42,7 +48,7 @@ impl Tree {
     pub fn read_only(folder: &Path) -> Result<Self, StorageError> {
         let path = folder.join(FILE);
         let file = File::open(&path).map_err(StorageError::io("open", &path))?;
-        Ok(Self { file, path })
+        Ok(Self { file, path, sealed: SealedSegments::default() })
     }
 
     /// The hash of a complete subtree.
@@ -50,16 +56,17 @@ impl Tree {
     /// # Errors
     /// Disk failures, or a missing hash.
     pub fn subtree(&self, level: u32, index: u64) -> Result<Hash, StorageError> {
+        self.stored(level, index).or_else(|error| self.sealed.subtree(level, index).ok_or(error))
+    }
+
+    /// A hash from the file.
+    fn stored(&self, level: u32, index: u64) -> Result<Hash, StorageError> {
         let mut hash = [0; 32];
         let offset = merkle::stored_at(level, index) * HASH;
         self.file.read_exact_at(&mut hash, offset).map_err(StorageError::io("read", &self.path))?;
         if hash == [0; 32] {
-            // A copy that starts later than its original log has a hole here.
             let what = self.path.display().to_string();
-            return Err(StorageError::corrupt(
-                what,
-                "the hash of records that were never here was requested",
-            ));
+            return Err(StorageError::corrupt(what, "it lacks the hash of records that are not here"));
         }
         Ok(hash)
     }
@@ -69,7 +76,8 @@ impl Tree {
     /// # Errors
     /// As [`Tree::subtree`].
     pub fn frontier(&self, size: u64) -> Result<Frontier, StorageError> {
-        merkle::frontier(size, |level, index| self.subtree(level, index))
+        let stored = merkle::frontier(size, |level, index| self.stored(level, index));
+        stored.or_else(|error| self.sealed.frontier(size).ok_or(error))
     }
 
     /// Writes the hashes that follow those of the first `size` leaves.
@@ -91,6 +99,22 @@ impl Tree {
             self.file.write_all_at(hash, offset).map_err(StorageError::io("write", &self.path))?;
         }
         self.sync()
+    }
+
+    /// Frees the hashes of the first `size` leaves, except for their frontier.
+    pub(super) fn release(&self, size: u64) {
+        let kept = merkle::peaks(size).map(|(level, index)| merkle::stored_at(level, index));
+        let mut from = 0;
+        for end in kept {
+            let (hole, length) =
+                (FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE, (end - from) * HASH);
+            if length > 0
+                && let Err(error) = fallocate(&self.file, hole, from * HASH, length)
+            {
+                return tracing::debug!(%error, "the file system cannot free the hashes of sealed audit records");
+            }
+            from = end + 1;
+        }
     }
 
     /// Makes the written hashes durable.

@@ -10,7 +10,7 @@ use dancu_runtime::metrics::Metrics;
 
 use super::*;
 use crate::audit::log::disk::Disk;
-use crate::audit::log::frame;
+use crate::audit::log::{frame, segments};
 use crate::audit::{AuditError, Owner, verify};
 use crate::storage::audit_index::{RecordPosition, Rows};
 use crate::storage::codec;
@@ -140,6 +140,7 @@ async fn damaged_log_is_rewritten_with_its_damage() {
 }
 
 #[tokio::test]
+#[expect(deprecated)]
 async fn rewrite_neither_extends_nor_overlaps_the_retention() {
     let data = plaintext().await;
     let oldest = folder(data.path(), 1).join(segments::name(0));

@@ -21,7 +21,7 @@ use prost::Message;
 use tokio::time::Instant;
 
 use super::manifest::{LogState, Manifest};
-use super::pieces::{self, FULL_BYTES, Piece};
+use super::pieces::{self, FULL_BYTES, Piece, Stretch};
 use crate::audit::merkle::Frontier;
 use crate::audit::{Owner, excerpt};
 use crate::backup::archive::{Archive, SEGMENT_RETRY_TIMEOUT};
@@ -41,6 +41,12 @@ const CONCURRENT_LOGS: usize = 4;
 pub trait Logs: Sync {
     /// Reads an excerpt of a node's log that starts at `from`, or at the first record after it that still exists.
     fn read(&self, node_id: u64, from: u64) -> impl Future<Output = Result<AuditExcerpt, String>> + Send;
+
+    /// The first position from `from` on that can be read; `u64::MAX` if there is none. A restored cluster, for example, lacks its older
+    /// records at first.
+    fn next_readable(&self, _node_id: u64, from: u64) -> u64 {
+        from
+    }
 }
 
 /// Writes the audit trail to one archive.
@@ -139,9 +145,10 @@ impl<L: Logs> Round<'_, L> {
         let LogState { first, size, signed, .. } = *self.log;
         let stretches = pieces::stretches(&self.archived.pieces);
         let (end, has_signed) = stretches.last().map_or((0, 0), |last| (last.end, last.signed));
-        let missing = pieces::first_missing(&stretches, first);
+        let missing = self.first_missing(&stretches);
         // A checkpoint is signed after its records, so the last of those may have to be uploaded again to carry it.
         let resends = signed > has_signed.max(self.archived.resent_for).max(first) && size >= end;
+        let resends = resends && self.source.next_readable(self.owner.node_id, signed - 1) == signed - 1;
         let from = if resends { missing.min(signed - 1) } else { missing };
         if from < size {
             let piece = self.upload(from, Pace::urgent()).await?;
@@ -159,7 +166,19 @@ impl<L: Logs> Round<'_, L> {
         if self.log.public_key.is_empty() {
             self.log.public_key = hex(&self.archived.public_key);
         }
-        Ok(pieces::first_missing(&stretches, first) >= size)
+        Ok(self.first_missing(&stretches) >= size)
+    }
+
+    /// The first record that the archive lacks, and that can be read.
+    fn first_missing(&self, stretches: &[Stretch]) -> u64 {
+        let mut from = self.log.first;
+        loop {
+            let missing = pieces::first_missing(stretches, from);
+            from = self.source.next_readable(self.owner.node_id, missing);
+            if from == missing {
+                return missing;
+            }
+        }
     }
 
     /// Reads, verifies and uploads one piece that starts at `from`.

@@ -19,20 +19,20 @@
 //! | `manifest` | the sizes of the logs, and when they were observed |
 //! | `archiver` | uploads, merges and deletes pieces |
 //! | `report` | describes what an archive has and lacks |
-//! | `restore` | reads and verifies the pieces, for a restore or a drill |
+//! | `restore` | reads and verifies the pieces: all for a drill, and those with unsealed records for a restore |
+//! | `deferred` | decides which records a restore leaves in the backup |
+//! | `supply` | reads those records for a running node |
 //! | `writes` | keeps the records of the writes that a point-in-time recovery undoes |
 //!
 //! Earlier releases list neither `audit/` nor the manifest, so they neither read nor delete them.
-//!
-//! # Deliberately absent
-//! Logs with holes. A log on a node has consecutive positions, so if a piece in the middle is lost, a restore takes the longest
-//! stretch and reports the rest. While the cluster runs, the archiver fills such a hole from the central nodes.
 
 mod archiver;
+mod deferred;
 mod manifest;
 mod pieces;
 mod report;
 mod restore;
+mod supply;
 #[cfg(test)]
 mod tests;
 mod writes;
@@ -42,4 +42,5 @@ pub use manifest::{LogState, Manifest};
 pub use report::{TrailBacklog, TrailLog, TrailReport};
 pub(super) use restore::verify;
 pub use restore::{ClusterLogs, restore};
+pub use supply::Supply;
 pub use writes::LaterWrites;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::manifest::{LogState, Manifest};
 use super::pieces::{self, Piece, Stretch};
+use crate::audit::gaps;
 use crate::backup::archive::Archive;
 use crate::backup::error::BackupError;
 
@@ -35,6 +36,9 @@ pub struct TrailReport {
     /// The members whose logs the central nodes had not fully copied at `newest_ms`. A restore lists these under `missing` instead.
     #[serde(default)]
     pub backlog: Vec<TrailBacklog>,
+    /// The number of sealed records that a restore has left in the backup, for `dancu audit fetch`. `logs` omits them.
+    #[serde(default)]
+    pub deferred: u64,
 }
 
 /// The records that a backup lacks because they exist only on the node that wrote them.
@@ -128,6 +132,8 @@ impl TrailReport {
         let until_position = pieces.iter().map(|piece| piece.end).fold(log.known.max(end), u64::max);
         if until_position > end || log.is_member {
             let complete_ms = if end >= log.known { log.known_at_ms } else { 0 };
+            let [complete_ms, last_ms] =
+                [complete_ms, last_ms].map(|time_ms| gaps::credible(time_ms, until_ms));
             let from_ms = complete_ms.saturating_sub(OBSERVATION_DELAY_MS).max(last_ms);
             // This machine's clock may be behind that of the node.
             let (until_ms, open_ended) = (until_ms.max(from_ms.saturating_add(1)), log.is_member);

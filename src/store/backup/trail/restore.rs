@@ -1,7 +1,7 @@
-//! Reads the audit trail from a backup location and verifies it. A restore stores the logs as copies on the new node, and a drill
-//! discards them.
+//! Reads the audit trail from a backup location and verifies it. A restore stores the tails of the logs as copies on the new node
+//! (see `deferred`), and a drill discards what it has read.
 //!
-//! A restore takes everything, whatever point in time the registry is restored to, because an access that happened remains a fact.
+//! A restore takes the newest records, whatever point in time the registry is restored to, because an access that happened remains a fact.
 //! For the same reason, it reads the archives of all clusters of the registry. A node id identifies one log in all of them, with
 //! one exception: two clusters that did not know of each other may have assigned the same id. The signing keys then differ, and
 //! the restored cluster's own log wins.
@@ -12,12 +12,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use dancu_proto::registry::{AuditGap, Checkpoint};
-use dancu_proto::store::{AuditExcerpt, Lineage};
+use dancu_proto::store::{AuditCatalogEntry, AuditExcerpt, Lineage};
 use dancu_runtime::machine::now_ms;
 use dancu_sha256::{hex, unhex};
 use futures::{StreamExt, stream};
 use prost::Message;
 
+use super::deferred::Deferred;
 use super::manifest::{LogState, Manifest};
 use super::pieces::{self, Piece, Stretch};
 use super::report::TrailReport;
@@ -50,6 +51,10 @@ pub struct ClusterLogs {
     pub nodes: BTreeMap<u64, LogState>,
     /// The last committed checkpoint of each log.
     pub committed: BTreeMap<u64, Checkpoint>,
+    /// The sealed segments of each log.
+    pub catalog: BTreeMap<u64, Vec<AuditCatalogEntry>>,
+    /// The end of each log's catalog, whose segments may all have expired.
+    pub sealed: BTreeMap<u64, u64>,
     /// The next node id that the state would assign.
     pub next_node_id: u64,
 }
@@ -73,6 +78,8 @@ impl ClusterLogs {
                 logs.committed.insert(node_id, checkpoint);
             }
             logs.nodes.insert(node_id, log);
+            logs.catalog.insert(node_id, state.audit_entries(node_id, 0, usize::MAX)?);
+            logs.sealed.insert(node_id, state.audit_head(node_id)?.end);
         }
         Ok(logs)
     }
@@ -92,18 +99,36 @@ pub async fn restore(
     let mut reader = Reader::open(source, cluster, Some(copies)).await?;
     reader.add_related().await?;
     let (node_ids, restored_at_ms) = (reader.node_ids(), now_ms());
-    let (mut done, all) = (0_u64, reader.records());
+    let mut plans = Vec::new();
     for node_id in &node_ids {
+        let (log, pieces) = reader.plan(*node_id);
+        plans.push((*node_id, Deferred::of(cluster, *node_id, log, pieces)));
+    }
+    let records = plans.iter().filter_map(|(_, plan)| pieces::longest(&plan.tail, plan.log.first));
+    let (mut done, all) = (0_u64, records.fold(0_u64, |sum, it| sum.saturating_add(it.end - it.first)));
+    for (node_id, Deferred { log, tail, sealed_end, records, lost }) in plans {
         let mut advance = |records: u64| {
             done = done.saturating_add(records);
             progress(Progress::Log(done.min(all), all));
         };
-        let (log, pieces) = reader.plan(*node_id);
-        let stretch = reader.read_log(*node_id, &log, pieces.clone(), &mut advance).await?;
-        let known = reader.report.missing.len();
-        reader.report.add(*node_id, &log, (&pieces, stretch.as_ref()), restored_at_ms);
-        let found = reader.report.missing.split_off(known);
-        reader.report.missing.extend(all_gaps(cluster, (*node_id, &log), found, stretch.as_ref()));
+        let stretch = reader.read_log(node_id, &log, tail.clone(), &mut advance).await?;
+        let report = &mut reader.report;
+        let first = stretch.as_ref().map_or(u64::MAX, |it| it.first);
+        report.deferred += records.within(&(0..first).into()).count();
+        report.missing.extend(lost);
+        let known = report.missing.len();
+        report.add(node_id, &log, (&tail, stretch.as_ref()), restored_at_ms);
+        let found = report.missing.split_off(known);
+        let nothing = Stretch { first: sealed_end, end: sealed_end, ..Stretch::default() };
+        for gap in all_gaps(cluster, (node_id, &log), found, stretch.as_ref().unwrap_or(&nothing)) {
+            if report
+                .missing
+                .iter()
+                .all(|it| (it.node_id, it.until_position) != (node_id, gap.until_position) || gap.open_ended)
+            {
+                report.missing.push(gap);
+            }
+        }
     }
     for node_id in copies.nodes()? {
         if let Some(segments) = copies.segments(node_id).map_err(local)? {
@@ -119,12 +144,16 @@ fn all_gaps(
     cluster: &ClusterLogs,
     (node_id, log): (u64, &LogState),
     found: Vec<AuditGap>,
-    stretch: Option<&Stretch>,
+    stretch: &Stretch,
 ) -> Vec<AuditGap> {
     let earlier = cluster.lineage.forks.iter().flat_map(|fork| &fork.audit_gaps);
     let recorded: Vec<_> = earlier.filter(|gap| gap.node_id == node_id).cloned().chain(found).collect();
-    let present = stretch.map(|it| Present { first: it.first, size: it.end, last_ms: it.until_ms });
-    let remaining = gaps::remaining(&recorded, present.unwrap_or_default(), cluster.committed.get(&node_id));
+    let present = Present {
+        first: stretch.first,
+        size: stretch.end,
+        last_ms: gaps::credible(stretch.until_ms, now_ms()),
+    };
+    let remaining = gaps::remaining(&recorded, present, cluster.committed.get(&node_id));
     remaining.into_iter().map(|gap| AuditGap { name: log.name.clone(), ..gap }).collect()
 }
 
@@ -146,6 +175,14 @@ pub(in crate::backup) async fn verify(
         reader.report.add(node_id, &log, (&pieces, stretch.as_ref()), at_ms);
     }
     Ok(reader.report)
+}
+
+/// Decrypts and decodes a piece. The error is the reason why it is unusable.
+pub(super) fn decrypt(source: &Source, piece: &Piece, content: &[u8]) -> Result<AuditExcerpt, &'static str> {
+    let (mut opener, mut plain) = (Opener::new(source.key(), &piece.name()), Vec::new());
+    let opened = opener.push(content, &mut plain).and_then(|()| opener.finish(&mut plain));
+    opened.map_err(|_| "it cannot be decrypted")?;
+    AuditExcerpt::decode(bytes::Bytes::from(plain)).map_err(|_| "it cannot be decoded")
 }
 
 /// Converts a failure of the new node's copies.
@@ -216,15 +253,6 @@ impl<'a> Reader<'a> {
         let listed = self.archives.iter().flat_map(|it| it.manifest.logs.keys().chain(it.pieces.keys()));
         let plausible = 1..self.cluster.next_node_id.saturating_add(MAX_UNKNOWN_NODES);
         listed.chain(self.cluster.nodes.keys()).copied().filter(|id| plausible.contains(id)).collect()
-    }
-
-    /// The approximate number of records to read.
-    fn records(&self) -> u64 {
-        let of_log = |node_id: u64| {
-            let pieces = self.archives.iter().filter_map(|it| it.pieces.get(&node_id)).flatten();
-            pieces::longest(&pieces.copied().collect::<Vec<_>>(), 0).map_or(0, |it| it.end - it.first)
-        };
-        self.node_ids().into_iter().map(of_log).fold(0, u64::saturating_add)
     }
 
     /// Everything that is known about a log, and its pieces in all archives.
@@ -339,10 +367,7 @@ impl<'a> Reader<'a> {
         key: &[u8],
         held: &Frontier,
     ) -> Result<(AuditExcerpt, excerpt::Verified), String> {
-        let (mut opener, mut plain) = (Opener::new(self.source.key(), &piece.name()), Vec::new());
-        let opened = opener.push(content, &mut plain).and_then(|()| opener.finish(&mut plain));
-        opened.map_err(|_| "it cannot be decrypted".to_owned())?;
-        let mut found = AuditExcerpt::decode(&plain[..]).map_err(|_| "it cannot be decoded".to_owned())?;
+        let mut found = decrypt(self.source, piece, content)?;
         let committed = self.cluster.committed.get(&piece.node_id);
         found
             .checkpoints

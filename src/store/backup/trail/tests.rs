@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use dancu_proto::registry::{AccessRecord, AuditGap};
-use dancu_proto::store::{Fork, Lineage};
+use dancu_proto::store::{AuditCatalogEntry, Fork, Lineage};
 use dancu_testkit::seeds::seed;
 use object_store::memory::InMemory;
 use rand::{RngExt as _, SeedableRng as _};
@@ -11,7 +11,7 @@ use rand_chacha::ChaCha8Rng;
 use tempfile::TempDir;
 
 use super::pieces::{MERGE_COUNT, Piece};
-use super::{ClusterLogs, LogState, Manifest, TrailArchiver, TrailReport, restore, verify};
+use super::{ClusterLogs, LogState, Manifest, Supply, TrailArchiver, TrailReport, restore, verify};
 use crate::audit::archive::Archive as Copies;
 use crate::audit::{self, Owner};
 use crate::backup::pruning::Unused;
@@ -322,4 +322,55 @@ async fn two_nodes_that_restart_and_lose_objects_end_up_with_the_whole_trail() {
         let whole: Vec<_> = whole.map(|(node_id, log)| (node_id, 0, log.size, log.signed)).collect();
         assert_eq!(logs(&backup.restore(ORIGIN, &state()).await.0), whole, "seed {seed}");
     }
+}
+
+/// The state of a cluster that has sealed the log of node 2 at these positions.
+fn sealed_at(cluster: &mut Cluster, ends: &[u64]) -> ClusterLogs {
+    let entry = |(first, end): (&u64, &u64)| {
+        let (from_ms, until_ms) = (time_of(*first), time_of(end - 1));
+        AuditCatalogEntry { node_id: 2, first: *first, end: *end, from_ms, until_ms, ..Default::default() }
+    };
+    let (catalog, sealed) = (
+        [(2, [0].iter().chain(ends).zip(ends).map(entry).collect())].into(),
+        [(2, ends[ends.len() - 1])].into(),
+    );
+    let committed = [(2, cluster.log(2).checkpoints.last().unwrap().clone())].into();
+    ClusterLogs { catalog, sealed, committed, ..state() }
+}
+
+#[tokio::test]
+async fn restore_leaves_the_sealed_segments_in_the_backup_and_reports_those_that_it_lacks() {
+    for (ends, lost, tail, deferred, gaps) in [
+        (&[15, 35][..], None, vec![(2, 30, 50, 50)], 30, vec![]),
+        (&[15, 50], None, vec![], 50, vec![]),
+        (&[5, 25, 35], Some(1), vec![(2, 30, 50, 50)], 10, vec![(2, 5, 25, false)]),
+        // The backup ends within a segment.
+        (&[15, 45], Some(4), vec![(2, 10, 40, 40)], 10, vec![(2, 40, 50, false)]),
+    ] {
+        let (backup, mut cluster) = five_pieces().await;
+        let pieces = backup.pieces(2).await;
+        let lost: Vec<_> = lost.map(|lost: usize| pieces[lost].name()).into_iter().collect();
+        backup.archive(ORIGIN).place().delete(&lost).await.unwrap();
+        let (report, _) = backup.restore(ORIGIN, &sealed_at(&mut cluster, ends)).await;
+        assert_eq!((logs(&report), report.deferred, missing(&report)), (tail, deferred, gaps), "{ends:?}");
+    }
+}
+
+#[tokio::test]
+async fn supply_reads_any_part_of_a_log_and_skips_damaged_pieces() {
+    let (backup, mut cluster) = five_pieces().await;
+    backup.damage(backup.pieces(2).await[3]).await;
+    let mut supply = Supply::open(vec![backup.source(ORIGIN).await], ORIGIN).await.unwrap();
+    for (from, max_bytes, end) in
+        [(13, usize::MAX, 20), (12, 0, 13), (13, 0, 14), (49, 0, 50), (0, usize::MAX, 10)]
+    {
+        assert_eq!(supply.read(2, from, max_bytes).await.unwrap(), Some(cluster.log(2).excerpt(from, end)));
+    }
+    supply.begin_segment();
+    supply.read(2, 5, 0).await.unwrap().unwrap();
+    supply.reject_segment("the node says so");
+    for (node_id, from) in [(2, 5), (2, 35), (2, 50), (3, 0)] {
+        assert_eq!(supply.read(node_id, from, 0).await.unwrap(), None);
+    }
+    assert_eq!(supply.problems().len(), 2);
 }

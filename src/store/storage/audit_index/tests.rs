@@ -15,9 +15,6 @@ fn records_are_found_newest_first_in_pages() {
     let place = |time_ms, node_id, position| RecordPosition { time_ms, node_id, position };
     let of_1 = rows(&[(place(5, 1, 0), &[7, 8]), (place(5, 1, 1), &[7]), (place(9, 1, 2), &[])]);
     let of_2 = rows(&[(place(7, 2, 0), &[7, 7])]);
-    assert_eq!((of_1.all.len(), of_1.persons.len()), (2, 3));
-    // The first record of a log never shares a row with an earlier one.
-    assert_eq!(rows(&[(place(5, 1, 0), &[]), (place(5, 1, 0), &[])]).all.len(), 2);
     // Round 0 keeps all rows in memory. Round 1 writes some to a file. Round 2 writes all, and buffers one record again.
     for written in 0..3 {
         let index = open();
@@ -92,7 +89,7 @@ fn old_records_are_dropped_and_leave_the_disk() {
     }
     index.db.compact_range(None::<&[u8]>, None::<&[u8]>);
     let kinds: Vec<_> = index.db.iterator(IteratorMode::Start).map(|part| part.unwrap().0[0]).collect();
-    assert_eq!(kinds, [FILES, NEWEST, NEWEST, NEWEST, NODE]);
+    assert_eq!(kinds, [FILES, NODE]);
     // The next file gets a higher number.
     index.add(1, &rows(&[(place(40), &[7])]), 40).unwrap();
     index.write(&mut index.buffer.lock()).unwrap();
@@ -107,7 +104,7 @@ fn records_of_many_seconds_are_returned_in_order() {
     // Two nodes with different clocks, in files that overlap; the last part is in memory only.
     let places: Vec<RecordPosition> = (0..300)
         .map(|number| RecordPosition {
-            time_ms: number * 97 + number % 3 * 900,
+            time_ms: number * 970 + number % 3 * 9_000,
             node_id: number % 2 + 1,
             position: number,
         })
@@ -121,7 +118,7 @@ fn records_of_many_seconds_are_returned_in_order() {
         }
     }
     let mut shown = places;
-    shown.sort_by_key(|place| order(*place));
+    shown.sort_by_key(|place| (!place.time_ms, place.node_id, !place.position));
     assert_eq!(index.all(None, 1_000).unwrap(), shown);
     assert_eq!(index.of_persons(&[5], None, 1_000).unwrap(), shown);
     assert_eq!(index.of_persons(&[5 + BUCKETS], Some(shown[9]), 1_000).unwrap(), shown[10..]);
@@ -139,11 +136,72 @@ fn records_of_many_seconds_are_returned_in_order() {
 fn collected_rows_are_written_automatically() {
     let folder = tempfile::tempdir().unwrap();
     let index = AuditIndex::open(folder.path()).unwrap();
-    let persons: Vec<u64> = (1..ROWS_PER_FILE as u64).collect();
-    // One row for the record in addition to those for people.
+    let persons: Vec<u64> = (1..=ROWS_PER_FILE as u64).collect();
     index.add(1, &rows(&[(RecordPosition::default(), &persons)]), 1).unwrap();
-    assert!(index.buffer.lock().rows.is_empty(), "rows stay in memory forever");
+    assert!(index.buffer.lock().persons.is_empty(), "rows stay in memory forever");
     drop(index);
     let index = AuditIndex::open(folder.path()).unwrap();
     assert_eq!((index.next(1).unwrap(), index.of_persons(&[7], None, 9).unwrap().len()), (1, 1));
+}
+
+#[test]
+fn search_skips_the_spans_without_its_tags_and_resumes_anywhere() {
+    let folder = tempfile::tempdir().unwrap();
+    let index = AuditIndex::open(folder.path()).unwrap();
+    let place =
+        |position: u64| RecordPosition { time_ms: position * 100, node_id: position / 10_000 + 1, position };
+    let rare = [19_999, 15_000, 7_000, 300, 0];
+    for first in [5_000, 10_000, 15_000, 0] {
+        let mut rows = Rows::default();
+        for position in first..first + 5_000 {
+            let agency = if rare.contains(&position) { "RARE" } else { "BANK" };
+            rows.add_tagged(
+                place(position),
+                [7].into_iter(),
+                [Tag::Agency(agency), Tag::Officer("RARE")].into_iter(),
+            );
+        }
+        index.add_range(place(first).node_id, &rows, first..first + 5_000).unwrap();
+        // The oldest records come last and stay in the buffer, like those of a segment that was fetched late.
+        if first > 0 {
+            index.write(&mut index.buffer.lock()).unwrap();
+        }
+    }
+    for (logs, from_ms, expected) in
+        [(vec![], 0, &rare[..]), (vec![2], 0, &rare[..2]), (vec![], 700_000, &rare[..3])]
+    {
+        let wanted = Wanted { tags: vec![Tag::Agency("RARE"), Tag::Method("")], logs, from_ms };
+        for (limit, max_bytes) in [(1_000, usize::MAX), (1_000, 0), (7, 2_000)] {
+            let (mut found, mut after) = (Vec::new(), None);
+            loop {
+                let Candidates { places, resume } =
+                    index.search_within(&wanted, after, limit, max_bytes).unwrap();
+                after = resume.or(places.last().copied().filter(|_| places.len() == limit));
+                found.extend(places.iter().map(|place| place.position));
+                if after.is_none() {
+                    break;
+                }
+            }
+            assert!(found.is_sorted_by(|newer, older| newer > older), "{limit} {max_bytes}");
+            assert_eq!(found.len(), expected.len() * 100, "one span for each: {limit} {max_bytes}");
+            assert!(expected.iter().all(|position| found.contains(position)));
+        }
+    }
+}
+
+#[test]
+fn file_is_dropped_once_all_its_records_have_expired() {
+    let folder = tempfile::tempdir().unwrap();
+    let index = AuditIndex::open(folder.path()).unwrap();
+    for position in 0..3 {
+        for node_id in [1, 2] {
+            let place = RecordPosition { time_ms: 0, node_id, position };
+            index.add(node_id, &rows(&[(place, &[7])]), position + 1).unwrap();
+        }
+        index.write(&mut index.buffer.lock()).unwrap();
+    }
+    for (expired, left) in [([3, 0], 6), ([1, 2], 4), ([3, 3], 0)] {
+        index.expire(|node_id| expired[node_id as usize - 1]).unwrap();
+        assert_eq!(index.of_persons(&[7], None, 9).unwrap().len(), left);
+    }
 }

@@ -22,6 +22,7 @@ use dancu_runtime::background::Pace;
 
 pub use self::survey::Survey;
 pub(super) use self::survey::has_encrypted_files;
+pub(crate) use self::survey::is_current;
 use super::error::StorageError;
 use super::log::LogStore;
 use super::state::StateStore;

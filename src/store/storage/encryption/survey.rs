@@ -7,7 +7,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use dancu_encryption::Files;
+use dancu_encryption::{Files, KeyId};
 
 use crate::storage::error::StorageError;
 
@@ -24,6 +24,13 @@ fn is_exempt(relative: &Path) -> bool {
             | ["audit", _, "mark" | "tree" | "checkpoints"]
             | ["snapshots" | "incoming", _, "MANIFEST.dancu"]
     )
+}
+
+/// True if a file that is encrypted with `key` need not be rewritten. The sealed segments of an audit log have keys of their own,
+/// which are stored in files under the data key.
+pub(crate) fn is_current(path: &Path, key: Option<KeyId>, files: &Files) -> bool {
+    let is_sealed = path.to_string_lossy().trim_end_matches(".tmp").ends_with(".sealed");
+    if is_sealed { key.is_some() == files.encrypts() } else { key == files.active_key() }
 }
 
 /// The files of a data directory at one time. A file with several links counts once.
@@ -56,7 +63,7 @@ impl Survey {
                 survey.is_incomplete = true;
                 continue;
             };
-            let is_stale = len > 0 && key != files.active_key();
+            let is_stale = len > 0 && !is_current(&path, key, files);
             // A file system may give the number of a deleted file to a new one, which has the active key.
             if !seen.insert((file.dev(), file.ino(), key)) {
                 continue;

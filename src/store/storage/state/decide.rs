@@ -23,8 +23,8 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{
-    Command, CompactHistory, HolderRow, LogId, Membership, NodeRow, PersonRow, PolicyRow, Reply, RequestRow,
-    StoredMembership, SupersededRow, reply,
+    Blank, Command, CompactHistory, HolderRow, LogId, Membership, NodeRow, PersonRow, PolicyRow, Reply,
+    RequestRow, StoredMembership, SupersededRow, reply,
 };
 
 use super::commands::{Commands, op_sha256, undecodable};
@@ -36,7 +36,7 @@ use super::tables::{
     receipt_keys_key, request_key, superseded_key,
 };
 use super::view::{record, version_of};
-use super::{compact, residents, writes};
+use super::{audit_catalog, compact, expiry, residents, writes};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
 
@@ -181,11 +181,30 @@ impl<'a> EntryBuilder<'a> {
         Reply { reply: Some(reply::Reply::Rejected(rejection)), revision: self.position.counters.revision }
     }
 
+    /// Evaluates a command that maintains the tables, and needs no rule of the registry. Returns `None` for any other command.
+    fn maintain(&mut self, command: &Command) -> Result<Option<reply::Reply>, StorageError> {
+        let (Counters { level, time_ms, .. }, tables) = (self.position.counters, &mut self.tables);
+        Ok(Some(match &command.op {
+            Some(Op::IndexResidents(_)) if level >= level::FACTS => {
+                reply::Reply::ResidentsIndexed(residents::build(tables)?)
+            }
+            _ if level < level::VERSION_6 => return Ok(None),
+            Some(Op::SealAuditSegment(asked)) => {
+                audit_catalog::seal(tables, asked, time_ms)?;
+                reply::Reply::Checkpointed(Blank {})
+            }
+            Some(Op::ExpireAuditSegments(asked)) => {
+                reply::Reply::Compacted(audit_catalog::expire(tables, asked)?)
+            }
+            Some(Op::ExpireRows(asked)) => reply::Reply::Compacted(expiry::delete(tables, asked, time_ms)?),
+            _ => return Ok(None),
+        }))
+    }
+
     fn decide(&mut self, command: &Command, by: DecidedBy) -> Result<Reply, StorageError> {
         let Counters { revision, persons, level, .. } = self.position.counters;
-        if matches!(command.op, Some(Op::IndexResidents(_))) && level >= level::FACTS {
-            let is_complete = residents::build(&mut self.tables)?;
-            return Ok(Reply { reply: Some(reply::Reply::ResidentsIndexed(is_complete)), revision });
+        if let Some(reply) = self.maintain(command)? {
+            return Ok(Reply { reply: Some(reply), revision });
         }
         let (decision, record) = command::decide_with_record(&self.tables, self.position.counters, command)?;
         if persons == 0 && decision.counters.persons > 0 && level >= level::FACTS {

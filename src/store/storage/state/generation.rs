@@ -275,7 +275,6 @@ impl Generation {
         });
         let position = generation.position()?;
         generation.begin_at(position.first);
-        generation.projection.plan_for(position.counters.persons);
         if let Some(next) = generation.load_guesses(GUESSES)? {
             let (weak, thread) = (Arc::downgrade(&generation), std::thread::Builder::new());
             let started =

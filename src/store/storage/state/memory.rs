@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use rocksdb::properties::SIZE_ALL_MEM_TABLES;
 
 use super::StateStore;
+use super::projection::BYTES_PER_PERSON;
 use super::tables::Table;
 
 /// The memory in use, in bytes, and the extent of the projection.
@@ -19,6 +20,8 @@ pub struct Memory {
     pub projected_people: u64,
     /// While the projection loads, the number of people that it will have.
     pub loading: Option<u64>,
+    /// If the projection has no room for some people, the memory that it would need for all.
+    pub projection_needs: Option<u64>,
 }
 
 impl StateStore {
@@ -30,13 +33,16 @@ impl StateStore {
         let memtables = |table| {
             generation.db().property_int_value_cf(generation.table(table), SIZE_ALL_MEM_TABLES).ok()?
         };
+        let persons = live.position.counters.persons;
+        let is_full = projection.is_full(Table::Person) && !projection.is_disabled();
         Memory {
             block_cache: self.0.rocks.cache.get_usage() as u64,
             row_cache: generation.row_cache.bytes(),
             memtables: Table::ALL.into_iter().filter_map(memtables).sum(),
             projection: projection.bytes(),
             projected_people: projection.people(),
-            loading: projection.is_loading.load(Ordering::Relaxed).then_some(live.position.counters.persons),
+            loading: projection.is_loading.load(Ordering::Relaxed).then_some(persons),
+            projection_needs: is_full.then(|| (persons * BYTES_PER_PERSON).max(projection.bytes() / 10 * 11)),
         }
     }
 }

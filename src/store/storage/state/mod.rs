@@ -75,6 +75,9 @@
 //! earliest revision whose history is complete. Reads as of that revision or later are unaffected, and reads as of an earlier
 //! revision are rejected.
 //!
+//! Other entries delete the segments of the audit trail (see `audit_catalog`), and guess budgets, consents and change requests (see
+//! `expiry`).
+//!
 //! # Generations
 //! A snapshot from the leader replaces all tables at once (`install`). The snapshot becomes a new *generation*: a RocksDB
 //! database next to the live one, built from hard links. A single rename makes it live. Readers of the old database can finish,
@@ -101,6 +104,7 @@
 //!   resolve to their person forever.
 
 mod apply;
+mod audit_catalog;
 mod chain;
 mod change_requests;
 mod changes;
@@ -109,6 +113,7 @@ mod compact;
 mod decide;
 mod decider;
 mod digest;
+mod expiry;
 mod falsify;
 mod feed;
 mod find;

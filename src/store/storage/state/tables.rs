@@ -34,8 +34,8 @@ pub(super) enum Table {
     /// Node id -> the node's name at assignment.
     Node = 6,
     /// The state machine's position and counters, which are part of neither the chain hash nor the digest. Also holds the nodes'
-    /// audit log checkpoints and receipt keys, which the digest omits because they change without a new revision, and
-    /// the records of the write log (see `writes`).
+    /// audit log checkpoints and receipt keys, which the digest omits because they change without a new revision, the
+    /// records of the write log (see `writes`), and the catalog of the audit trail (see `audit_catalog`).
     Meta = 7,
     /// Revision and uid -> the time at which the new version replaced the one in the history. Determines the order of deletion.
     Superseded = 8,
@@ -133,6 +133,7 @@ rows! {
     Node: NodeRow;
     Policy: PolicyRow;
     Meta: store::Applied, StoredMembership, ReceiptKeysRow, AuditLogRow, WriteLogStart, store::ResidentIndexRow;
+    Meta: store::AuditCatalogEntry, store::AuditCatalogHead, store::DeletedConsentsRow;
 }
 
 /// Row of the meta table: the last entry applied and the counters, without the membership.
@@ -146,6 +147,17 @@ pub(super) const MEMBERSHIP_KEY: &[u8] = b"membership";
 pub(super) fn audit_log_key(node_id: u64) -> Vec<u8> {
     [b"audit/", &node_id.to_be_bytes()[..]].concat()
 }
+
+/// Key prefix of the heads of the audit catalog; the node id follows.
+pub(super) const CATALOG_HEADS: &[u8] = b"catalog_head/";
+
+/// Key prefix of a log's entries in the audit catalog; the entry's end follows.
+pub(super) fn catalog_entries(node_id: u64) -> Vec<u8> {
+    [b"catalog/", &node_id.to_be_bytes()[..]].concat()
+}
+
+/// Row of the meta table: how far consents have been deleted.
+pub(super) const DELETED_CONSENTS_KEY: &[u8] = b"deleted_consents";
 
 /// Key prefix of the records of the write log. It sorts before the other keys of the meta table, which are rewritten all the time.
 /// A new table file therefore overlaps only the newest records, and RocksDB need not compact the older ones again.

@@ -12,7 +12,7 @@ use dancu_runtime::reads;
 use rocksdb::ReadOptions;
 
 use super::generation::{Generation, RawRow};
-use super::projection::{BYTES_PER_PERSON, Source};
+use super::projection::Source;
 use super::tables::{PERSONAL_IDS, Table};
 use crate::storage::error::StorageError;
 
@@ -87,13 +87,7 @@ fn take_all(mut steps: Vec<Step>, generation: &Generation, stop: &AtomicBool) {
         steps.extend(pace.piece(|| step.take(generation)));
     }
     projection.is_loading.store(false, Ordering::Relaxed);
-    if projection.is_full(Table::Person) {
-        tracing::info!(
-            "verifications read from disk: to serve them from memory, raise storage.projection_mb to {BYTES_PER_PERSON} bytes per person"
-        );
-    } else {
-        tracing::info!(people = projection.people(), bytes = projection.bytes(), "loaded the projection");
-    }
+    tracing::info!(people = projection.people(), bytes = projection.bytes(), "loaded the projection");
 }
 
 fn files_to_open(generation: &Generation, most: usize) -> Vec<Step> {

@@ -378,7 +378,7 @@ fn revocation_lists_are_compared_between_nodes() {
 fn retention_is_compared_between_voters() {
     use dancu_proto::cluster::Retention;
 
-    let usual = Retention { history_ms: 0, audit_days: 3650 };
+    let usual = Retention { audit_days: 3650, ..Retention::default() };
     for (third, voter, words) in [
         (Some(usual), true, None),
         (None, true, None),

@@ -6,3 +6,4 @@ audit-lost-between = between { $from } and { $until }
 audit-lost-before = before { $until }
 audit-lost-node = node { $id }
 audit-lost-named-node = node { $id } ({ $name })
+audit-unavailable = THIS LIST MAY BE INCOMPLETE: { $count } audit records were not searched, because this node has not fetched or indexed them yet, or its copy is damaged: { $parts }. Ask another central node, or retry later

@@ -6,3 +6,4 @@ audit-lost-between = từ { $from } đến { $until }
 audit-lost-before = trước { $until }
 audit-lost-node = nút { $id }
 audit-lost-named-node = nút { $id } ({ $name })
+audit-unavailable = DANH SÁCH NÀY CÓ THỂ CHƯA ĐẦY ĐỦ: chưa tìm trong { $count } bản ghi truy cập, vì nút này chưa tải về hoặc chưa lập chỉ mục, hoặc bản sao của nút bị hỏng: { $parts }. Hãy hỏi một nút trung ương khác, hoặc thử lại sau

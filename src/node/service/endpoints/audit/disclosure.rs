@@ -11,14 +11,13 @@ use dancu_proto::registry::{
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
-use super::history::{
-    fetch_all_logs, limit, limit_to, mark_undone, place, read, records_of, token, with_duplicates,
-};
+use super::history::{limit, limit_to, mark_undone, place, records_of, token, with_duplicates};
 use super::read_log_blocking;
+use super::search::Search;
 use crate::service::lookup::Lookup;
 use crate::service::read::{LicensedView, valid_key};
+use dancu_store::audit::AuditError;
 use dancu_store::audit::archive::RecordPosition;
-use dancu_store::audit::{Audit, AuditError};
 
 /// The number of records to look up at a time.
 const STEP: usize = 500;
@@ -34,18 +33,18 @@ pub async fn to_person(
     let uids = records_of(&view, &key)?;
     let veil = uids.last().map_or(Ok(Veil::default()), |uid| view.veil(*uid))?;
     let asker = view.licence().agency().map(|agency| agency.agency_id.clone());
-    let (audit, coverage) = fetch_all_logs(call).await?;
-    let uids = with_duplicates(&audit, &view, uids).await?;
+    let search = Search::begin(call).await?;
+    let uids = with_duplicates(&search, &view, uids).await?;
     let (max_bytes, now_ms) = (call.max_message_bytes() / 2, now_ms());
     let is_told = move |access: &AccessRecord| {
         may_be_disclosed(access, now_ms) && !is_veiled(access, veil, asker.as_deref())
     };
     let found = read_log_blocking(move || {
-        let mut found = disclosed(&audit, &uids, after, (limit + 1, max_bytes), is_told)?;
+        let mut found = disclosed(&search, &uids, after, (limit + 1, max_bytes), is_told)?;
         found.iter_mut().for_each(|access| limit_to(access, &uids));
-        Ok(found)
+        Ok((found, search.coverage()))
     });
-    let mut found = found.await?;
+    let (mut found, coverage) = found.await?;
     let is_last = found.len() <= limit;
     found.truncate(limit);
     mark_undone(call, &mut found)?;
@@ -61,7 +60,7 @@ pub async fn to_person(
 
 /// Returns up to `limit` accesses after a position, skipping those that must not be disclosed.
 fn disclosed(
-    audit: &Audit,
+    search: &Search,
     uids: &[u64],
     mut after: Option<RecordPosition>,
     (limit, max_bytes): (usize, usize),
@@ -69,14 +68,14 @@ fn disclosed(
 ) -> Result<Vec<AccessRecord>, AuditError> {
     let mut found = Vec::new();
     while found.len() < limit {
-        let places = audit.archive().index()?.of_persons(uids, after, STEP + 1)?;
+        let places = search.index()?.of_persons(uids, after, STEP + 1)?;
         let wanted = (limit - found.len(), max_bytes);
         let is_about_them =
             |seen: &AccessedPerson| uids.contains(&seen.uid) || uids.contains(&seen.merged_from);
         let is_shown = |access: &AccessRecord| {
             is_told(access) && access.persons.iter().any(|seen| is_about_them(seen) && !is_secret(seen))
         };
-        let page = read(audit, &places, STEP, wanted, is_shown)?;
+        let page = search.read(&places, STEP, wanted, is_shown);
         found.extend(page.accesses);
         match page.last {
             Some(last) => after = Some(last),

@@ -2,27 +2,25 @@
 //! methods use that index.
 
 use std::cell::Cell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dancu_messages::api;
 use dancu_proto::WRITE_LOG;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AccessHistoryRequest, AccessHistoryResponse, AccessRecord, LogCoverage, PersonKey, QueryAccessesRequest,
+    AccessHistoryRequest, AccessHistoryResponse, AccessRecord, PersonKey, QueryAccessesRequest,
     QueryAccessesResponse, WriteKind,
 };
-use prost::Message;
 use tonic::{Code, Status};
 
 use super::read_log_blocking;
-use crate::service::gateway;
+use super::search::Search;
 use crate::service::lookup::Lookup;
 use crate::service::read::{LicensedView, valid_key};
 use crate::service::status;
-use dancu_store::audit::archive::RecordPosition;
-use dancu_store::audit::log::cursor::Cursor;
-use dancu_store::audit::{Audit, AuditError, gaps, record};
+use dancu_store::audit::archive::{Candidates, RecordPosition, Tag, Wanted};
+use dancu_store::audit::{AuditError, gaps, record};
 
 /// Default number of accesses in a response.
 const DEFAULT_LIMIT: usize = 50;
@@ -30,15 +28,6 @@ const DEFAULT_LIMIT: usize = 50;
 const MAX_LIMIT: usize = 500;
 /// Maximum number of records searched for a page of a query.
 const MAX_SEARCHED: usize = 5_000;
-
-/// A page of records.
-#[derive(Default)]
-pub(super) struct Page {
-    /// The matching records.
-    pub accesses: Vec<AccessRecord>,
-    /// The last position searched; `None` on the last page.
-    pub last: Option<RecordPosition>,
-}
 
 /// The accesses to one person.
 pub async fn of_person(
@@ -55,17 +44,18 @@ pub async fn of_person(
     };
     // This call returns nothing of the person's record, so it does not see through a protection.
     call.access_record.record().persons.iter_mut().for_each(|person| person.through_protection = false);
-    let (audit, coverage) = fetch_all_logs(call).await?;
-    let uids = with_duplicates(&audit, &view, uids).await?;
+    let search = Search::begin(call).await?;
+    let uids = with_duplicates(&search, &view, uids).await?;
     let max_bytes = call.max_message_bytes() / 2;
     let page = read_log_blocking(move || {
-        let places = audit.archive().index()?.of_persons(&uids, after, limit + 1)?;
-        let mut page = read(&audit, &places, limit, (limit, max_bytes), |_| true)?;
+        let places = search.index()?.of_persons(&uids, after, limit + 1)?;
+        let mut page = search.read(&places, limit, (limit, max_bytes), |_| true);
         page.accesses.iter_mut().for_each(|access| limit_to(access, &uids));
-        Ok(page)
+        Ok((page, search.coverage()))
     });
-    let mut page = page.await?;
-    if let Some(why) = unknown.filter(|_| page.accesses.is_empty() && after.is_none()) {
+    let (mut page, coverage) = page.await?;
+    let is_certain = after.is_none() && !coverage.iter().flat_map(|of| &of.gaps).any(|gap| gap.unavailable);
+    if let Some(why) = unknown.filter(|_| page.accesses.is_empty() && is_certain) {
         return Err(why);
     }
     mark_undone(call, &mut page.accesses)?;
@@ -88,15 +78,15 @@ pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64
 /// Adds the records that were merged into any of `uids`, directly or through another record. The write log names the candidates.
 /// The view decides, because a merge may have been annulled, or undone by a restore.
 pub(super) async fn with_duplicates(
-    audit: &Arc<Audit>,
+    search: &Arc<Search>,
     view: &LicensedView,
     mut uids: Vec<u64>,
 ) -> Result<Vec<u64>, Status> {
     let mut searched = 0;
     while searched < uids.len() {
-        let (audit, unsearched) = (Arc::clone(audit), uids[searched..].to_vec());
+        let (search, unsearched) = (Arc::clone(search), uids[searched..].to_vec());
         searched = uids.len();
-        let candidates = read_log_blocking(move || named_in_merges(&audit, &unsearched)).await?;
+        let candidates = read_log_blocking(move || named_in_merges(&search, &unsearched)).await?;
         for uid in candidates {
             if !uids.contains(&uid) && view.merge_target(uid)?.is_some_and(|target| uids.contains(&target)) {
                 uids.push(uid);
@@ -107,18 +97,20 @@ pub(super) async fn with_duplicates(
 }
 
 /// Returns the people whom merges changed, in all write requests that name any of `uids`.
-fn named_in_merges(audit: &Audit, uids: &[u64]) -> Result<BTreeSet<u64>, AuditError> {
+fn named_in_merges(search: &Search, uids: &[u64]) -> Result<BTreeSet<u64>, AuditError> {
     let (mut named, mut after) = (BTreeSet::new(), None);
     loop {
-        let mut places = audit.archive().index()?.of_persons(uids, after, MAX_SEARCHED)?;
-        let Some(last) = places.last().copied() else { return Ok(named) };
-        after = Some(last);
+        let mut places = search.index()?.of_persons(uids, after, MAX_SEARCHED)?;
+        after = places.get(MAX_SEARCHED - 1).copied();
         places.retain(|place| place.node_id == WRITE_LOG);
-        let writes = read(audit, &places, MAX_SEARCHED, (usize::MAX, usize::MAX), |_| true)?.accesses;
+        let writes = search.read(&places, MAX_SEARCHED, (usize::MAX, usize::MAX), |_| true).accesses;
         for person in writes.iter().flat_map(|access| &access.persons) {
             if person.write.as_ref().is_some_and(|write| write.kind() == WriteKind::Merge) {
                 named.insert(person.uid);
             }
+        }
+        if after.is_none() {
+            return Ok(named);
         }
     }
 }
@@ -147,20 +139,14 @@ pub async fn query(call: &Lookup, request: QueryAccessesRequest) -> Result<Query
     let (limit, mut after) = (limit(request.limit)?, place(&request.page)?);
     if request.until_ms != 0 && after.is_none() {
         // Results are ordered newest first, so this skips all records at or after `until_ms`.
-        after = Some(RecordPosition { time_ms: request.until_ms, node_id: u64::MAX, position: u64::MAX });
+        after = Some(RecordPosition { time_ms: request.until_ms, node_id: u64::MAX, position: 0 });
     }
-    let (audit, mut coverage) = fetch_all_logs(call).await?;
-    for of in &mut coverage {
-        of.gaps.retain(|gap| gaps::overlaps(gap, request.from_ms, request.until_ms));
-        if (1..request.from_ms).contains(&of.first_ms) {
-            (of.first, of.first_ms) = (0, 0);
-        }
-    }
+    let (search, period) = (Search::begin(call).await?, (request.from_ms, request.until_ms));
     let via_node_ids = nodes_of(call, &request.via)?;
     let (via, max_bytes) = (via_node_ids.clone(), call.max_message_bytes() / 2);
     let page = read_log_blocking(move || {
-        let mut places = audit.archive().index()?.all(after, MAX_SEARCHED + 1)?;
-        places.retain(|place| place.time_ms >= request.from_ms);
+        let Candidates { places, resume } =
+            search.index()?.search(&wanted(&request, &via), after, MAX_SEARCHED + 1)?;
         let unattributed = Cell::new(0);
         let came_via = |access: &AccessRecord| {
             // What a node's own log says about another node is no evidence.
@@ -169,9 +155,18 @@ pub async fn query(call: &Lookup, request: QueryAccessesRequest) -> Result<Query
             via.contains(&node_id)
         };
         let matches = |access: &AccessRecord| fits(&request, access) && (via.is_empty() || came_via(access));
-        Ok((read(&audit, &places, MAX_SEARCHED, (limit, max_bytes), matches)?, unattributed.get()))
+        let mut page = search.read(&places, MAX_SEARCHED, (limit, max_bytes), matches);
+        page.last = page.last.or(resume);
+        Ok((page, unattributed.get(), search.coverage()))
     });
-    let (mut page, unattributed) = page.await?;
+    let (mut page, unattributed, mut coverage) = page.await?;
+    for of in &mut coverage {
+        // The period of an unavailable part is only an estimate.
+        of.gaps.retain(|gap| gap.unavailable || gaps::overlaps(gap, period.0, period.1));
+        if (1..period.0).contains(&of.first_ms) {
+            (of.first, of.first_ms) = (0, 0);
+        }
+    }
     mark_undone(call, &mut page.accesses)?;
     let seen = page.accesses.iter().flat_map(|access| &access.persons);
     seen.for_each(|person| call.access_record.add_person(person.uid, person.merged_from));
@@ -188,17 +183,29 @@ fn nodes_of(call: &Lookup, via: &str) -> Result<Vec<u64>, Status> {
     if ids.is_empty() { Err(status::invalid("via", api::NODE_UNKNOWN)) } else { Ok(ids) }
 }
 
+/// What the index can check of a filter. `via` are the nodes that it names.
+fn wanted<'a>(request: &'a QueryAccessesRequest, via: &[u64]) -> Wanted<'a> {
+    let mut tags = vec![
+        Tag::Agency(&request.agency_id),
+        Tag::Officer(&request.officer_id),
+        Tag::Request(&request.request_id),
+        Tag::Method(&request.method),
+    ];
+    tags.extend(request.refused.then_some(Tag::Refused));
+    tags.extend(request.through_protection.then_some(Tag::ThroughProtection));
+    let logs = match via {
+        _ if request.writes => vec![WRITE_LOG],
+        [] => Vec::new(),
+        nodes => [nodes, &[WRITE_LOG]].concat(),
+    };
+    Wanted { tags, logs, from_ms: request.from_ms }
+}
+
 fn fits(request: &QueryAccessesRequest, access: &AccessRecord) -> bool {
     let is = |wanted: &str, found: &str| wanted.is_empty() || wanted == found;
     let absent = Default::default();
     let context = access.context.as_ref().unwrap_or(&absent);
-    // The context of a denied request may name any agency, so the authenticated caller decides if there is one.
-    let mut agencies = gateway::agencies_of(&access.caller).peekable();
-    let is_by_agency = match agencies.peek() {
-        Some(_) => agencies.any(|agency| is(&request.agency_id, agency)),
-        None => is(&request.agency_id, &context.agency_id),
-    };
-    is_by_agency
+    record::agencies(&access.caller, &context.agency_id).any(|agency| is(&request.agency_id, agency))
         && is(&request.officer_id, &context.officer_id)
         && is(&request.request_id, &context.request_id)
         && is(&request.method, &access.method)
@@ -206,47 +213,6 @@ fn fits(request: &QueryAccessesRequest, access: &AccessRecord) -> bool {
         && (!request.writes
             || (access.node_id == WRITE_LOG && (!access.administrative || !request.via.is_empty())))
         && (!request.through_protection || access.persons.iter().any(|person| person.through_protection))
-}
-
-/// Fetches new records from the reachable nodes. Returns the audit trail and how much of each node's log this node has.
-pub(super) async fn fetch_all_logs(call: &Lookup) -> Result<(Arc<Audit>, Vec<LogCoverage>), Status> {
-    let audit = call.audit()?.clone();
-    let coverage = call.fetch_audit().await?;
-    Ok((audit, coverage))
-}
-
-/// Reads the matching records among the first `searched` positions, up to a count and a size limit. Deleted records are skipped.
-/// If `places` has further positions, the page is marked as not being the last.
-pub(super) fn read(
-    audit: &Audit,
-    places: &[RecordPosition],
-    searched: usize,
-    (limit, max_bytes): (usize, usize),
-    fits: impl Fn(&AccessRecord) -> bool,
-) -> Result<Page, AuditError> {
-    let mut page = Page::default();
-    let mut bytes = 0;
-    let searched = places.len().min(searched);
-    let mut cursors = BTreeMap::new();
-    for (number, place) in places[..searched].iter().enumerate() {
-        let open = || audit.segments_of(place.node_id).ok().flatten().map(Cursor::new);
-        let Some(cursor) = cursors.entry(place.node_id).or_insert_with(open) else { continue };
-        let found = cursor.get(place.position)?;
-        let access = found.and_then(|bytes| record::decode(bytes, place.node_id, place.position).ok());
-        let Some(access) = access.filter(&fits) else { continue };
-        bytes += access.encoded_len();
-        if bytes > max_bytes && !page.accesses.is_empty() {
-            page.last = places.get(number - 1).copied();
-            return Ok(page);
-        }
-        page.accesses.push(access);
-        if page.accesses.len() == limit {
-            page.last = (number + 1 < places.len()).then_some(*place);
-            return Ok(page);
-        }
-    }
-    page.last = (searched < places.len()).then(|| places[searched - 1]);
-    Ok(page)
 }
 
 /// Validates the page size of a request and applies the default.
@@ -282,23 +248,7 @@ pub(super) fn place(token: &[u8]) -> Result<Option<RecordPosition>, Status> {
 
 #[cfg(test)]
 mod tests {
-    use dancu_runtime::config::AuditConfig;
-    use dancu_runtime::metrics::Metrics;
-
     use super::*;
-    use dancu_store::audit::Owner;
-
-    /// A page without any readable record must not be reported as the last one.
-    #[test]
-    fn unreadable_record_does_not_hide_later_ones() {
-        let data = tempfile::tempdir().unwrap();
-        let owner = Owner { cluster_id: "a-cluster".to_owned(), node_id: 1 };
-        let audit = Audit::open(data.path(), owner, &AuditConfig::default(), &Arc::new(Metrics::new()));
-        let places = [9, 8, 7].map(|time_ms| RecordPosition { time_ms, node_id: 4, position: time_ms });
-        let page = |looks| read(&audit, &places, looks, (2, 1_000), |_| true).unwrap();
-        assert_eq!((page(2).accesses.len(), page(2).last), (0, Some(places[1])));
-        assert_eq!(page(3).last, None);
-    }
 
     #[test]
     fn token_decodes_to_its_position_and_other_bytes_are_refused() {

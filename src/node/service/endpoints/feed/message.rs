@@ -115,6 +115,12 @@ impl Page<'_> {
     }
 
     fn resume(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
+        // A consent that has ended since the last check may have been deleted.
+        if let Some(since) = cursor.consents
+            && self.view.deleted_consents_until_ms()? > since.clock_ms.min(since.log_ms)
+        {
+            return self.first_page(SnapshotReason::Compacted);
+        }
         // This cluster continues the revisions of its ancestors, so their cursors stay valid.
         let cursor = FeedCursor { cluster_id: self.cluster_id.clone(), ..cursor };
         if cursor.next_uid != 0 {

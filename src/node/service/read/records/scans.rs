@@ -151,6 +151,10 @@ impl Records {
     ) -> Result<(Vec<u64>, Option<u64>), ReadError> {
         Ok(self.state.consenting_from(uid, limit, is_wanted)?)
     }
+
+    pub fn deleted_consents_until_ms(&self) -> Result<u64, ReadError> {
+        Ok(self.state.deleted_consents_until_ms()?)
+    }
 }
 
 /// Whether a change alters the protections of an existing record.

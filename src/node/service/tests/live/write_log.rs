@@ -140,16 +140,16 @@ async fn retention_deletes_only_signed_records_and_searches_say_so() {
     for serial in 1..=3 {
         server.create(&format!("w-{serial}"), person(serial)).await.unwrap();
     }
-    assert!(!write_log::retain(&replica, 0).await.unwrap(), "no voter has signed the records");
+    assert!(!write_log::retain(&replica, 4).await.unwrap(), "no voter has signed the records");
     let sign = async || {
         let deadline = tokio::time::Instant::now() + TIMEOUT;
         server.node.audit_checkpoint(WRITE_LOG, deadline).await.unwrap().unwrap().size
     };
     assert_eq!(sign().await, 3);
     server.create("w-4", person(4)).await.unwrap();
-    assert!(!write_log::retain(&replica, 3_600_000).await.unwrap(), "the records are recent");
+    assert!(!write_log::retain(&replica, 0).await.unwrap(), "no segment has expired");
     eventually(|| async {
-        write_log::retain(&replica, 0).await.unwrap();
+        write_log::retain(&replica, 4).await.unwrap();
         replica.state.write_log_start().unwrap().first == 3
     })
     .await;

@@ -1,7 +1,7 @@
 //! The *projection*: what a verification needs to know about every person, in memory. It has two parts, which share one budget:
 //!
 //! - `ids` maps each personal id to its uid. Every lookup by personal id uses it.
-//! - `pages` maps each uid to the `summary` of its record. Summaries are kept only if there is room for everybody's.
+//! - `pages` maps each uid to the `summary` of its record. It has as many as fit beside the ids.
 //!
 //! The projection is exact, but may be incomplete: whatever it lacks is read from the tables. It lacks an entry that the
 //! background load has not reached (see `warm_up`), that is unusually large, or for which there was no room. Once all ids are
@@ -84,13 +84,6 @@ impl Projection {
             is_disabled: AtomicBool::new(false),
             is_loading: AtomicBool::new(false),
             next_recheck: AtomicU64::new(0),
-        }
-    }
-
-    /// Does without summaries unless those of this many people fit. The page cache makes better use of too little memory.
-    pub fn plan_for(&self, people: u64) {
-        if people.saturating_mul(BYTES_PER_PERSON) > self.budget.limit as u64 {
-            self.summaries.close();
         }
     }
 

@@ -1,12 +1,14 @@
 //! Tests of the state machine as a whole, and their shared helpers: a log builder, test people, and simulated crashes.
 
 mod apply;
+mod audit_catalog;
 mod cold;
 mod compaction;
 mod costs;
 mod damage;
 mod decider;
 mod encrypted;
+mod expiry;
 mod feed;
 mod guesses;
 mod history;

@@ -153,17 +153,22 @@ fn verifications_read_no_block_if_everybody_fits() {
     let commands = (1..=people).map(|n| log.command(create(person(n, "An")))).collect();
     disk.store.apply(&[log.batch(commands)]).unwrap();
     let enough = people as usize * BYTES_PER_PERSON as usize;
-    for (bytes, fields, expected) in [
-        (enough, summarized(), (people, 0)),
-        (enough, summarized().with(F::Religion), (people, 1)),
-        (enough - 1, summarized(), (0, 1)),
-    ] {
+    for (bytes, fields, expected) in
+        [(enough, summarized(), (people, 0)), (enough, summarized().with(F::Religion), (people, 1))]
+    {
         disk = with_memory(disk, bytes);
         disk.store.0.warm_up.lock().as_mut().unwrap().wait();
         let view = disk.store.view().of_fields(fields).accepting_summaries();
         let (_, blocks) = counting_reads(|| found(&view, &by_personal_id(&personal_id(people))));
         assert_eq!((disk.store.memory().projected_people as u32, blocks), expected);
+        assert_eq!(disk.store.memory().projection_needs, None);
     }
+    // With too little memory, it keeps as many people as fit.
+    disk = with_memory(disk, enough / 4);
+    disk.store.0.warm_up.lock().as_mut().unwrap().wait();
+    let memory = disk.store.memory();
+    assert!((u64::from(people) / 5..u64::from(people)).contains(&memory.projected_people), "{memory:?}");
+    assert_eq!(memory.projection_needs, Some(enough as u64));
 }
 
 #[test]

@@ -1,0 +1,169 @@
+//! Builds a missing segment. Its records come from this node's tail if possible, then from the other voters, and only then over the link
+//! of the province that wrote them. Those of the write log come from the replicated state.
+
+use dancu_proto::WRITE_LOG;
+use dancu_proto::cluster::Member;
+use dancu_proto::store::{AuditCatalogEntry, AuditExcerpt};
+use dancu_store::audit::Segments;
+use dancu_store::storage::ranges::Ranges;
+use tokio::time::Instant;
+
+use super::{Round, Task};
+use crate::raft::error::Error;
+use crate::raft::replica::Replica;
+use crate::tasks::audit_fetch::CHUNK_TIMEOUT;
+use crate::tasks::audit_sync::is_central;
+use crate::tasks::write_log;
+
+/// The bytes of records that are read from this node's disk in one step.
+const STEP_BYTES: usize = 1 << 20;
+
+/// Where records can be read.
+enum Source {
+    Local,
+    State,
+    Peer(Member),
+}
+
+/// Sources in the order of preference, each with the records that it has.
+type Sources = [(Source, Ranges)];
+
+fn available(sources: &Sources) -> Ranges {
+    sources.iter().fold(Ranges::default(), |all, (_, held)| all.with(held))
+}
+
+/// The first entry with some of the `wanted` records that the sources have completely.
+fn first_buildable(
+    replica: &Replica,
+    node_id: u64,
+    wanted: &Ranges,
+    sources: &Sources,
+) -> Result<Option<AuditCatalogEntry>, Error> {
+    let available = available(sources);
+    for range in wanted.clone().within(&available).iter() {
+        // The first entry may start before the range.
+        let entries = replica.state.audit_entries(node_id, range.start, 2)?.into_iter();
+        let mut entries = entries.filter(|it| it.first < range.end && available.covers(it.first..it.end));
+        if let Some(entry) = entries.next() {
+            return Ok(Some(entry));
+        }
+    }
+    Ok(None)
+}
+
+impl Task {
+    /// Builds one missing segment of a log. Returns false if none can be built now.
+    pub(super) async fn build_next(
+        &mut self,
+        round: &Round<'_>,
+        node_id: u64,
+        log: &Segments,
+    ) -> Result<bool, Error> {
+        let (replica, mut wanted) = (round.replica, round.catalog.unbuilt(node_id, log));
+        if let Some((_, postponed)) = self.postponed.get(&node_id) {
+            wanted = wanted.without(postponed);
+        }
+        if wanted.is_empty() {
+            return Ok(false);
+        }
+        let mut sources = vec![(Source::Local, log.held())];
+        if node_id == WRITE_LOG {
+            sources.push((
+                Source::State,
+                (replica.state.write_log_start()?.first..replica.state.recorded_writes()).into(),
+            ));
+        } else {
+            for (voter, listing) in &round.voters {
+                // A node that does not vote may not list the voters' logs, and simply asks for its own.
+                let unlisted = if is_central(replica) { Ranges::default() } else { (0..u64::MAX).into() };
+                sources.push((
+                    Source::Peer(voter.clone()),
+                    listing.as_ref().map_or(unlisted, |it| it.held(node_id)),
+                ));
+            }
+        }
+        // The tail comes first, so that it stays short while a long backlog of older segments is fetched.
+        let of_tail = wanted.clone().within(&(log.tail_first()..u64::MAX).into());
+        let mut entry = first_buildable(replica, node_id, &of_tail, &sources)?;
+        if entry.is_none() {
+            entry = first_buildable(replica, node_id, &wanted, &sources)?;
+        }
+        if entry.is_none() && round.voters.iter().all(|(_, listing)| listing.is_some()) {
+            sources.extend(round.writer(node_id).await.map(|(writer, held)| (Source::Peer(writer), held)));
+            entry = first_buildable(replica, node_id, &wanted, &sources)?;
+        }
+        let Some(entry) = entry else {
+            self.postpone(node_id, &wanted);
+            return Ok(false);
+        };
+        let built = self.build_from_any(replica, &entry, &sources).await;
+        built.inspect_err(|_| self.postpone(node_id, &(entry.first..entry.end).into())).map(|()| true)
+    }
+
+    fn postpone(&mut self, node_id: u64, records: &Ranges) {
+        let (_, postponed) =
+            self.postponed.entry(node_id).or_insert_with(|| (Instant::now(), Ranges::default()));
+        records.iter().for_each(|range| postponed.insert(range));
+    }
+
+    /// Builds a segment. After a failure, tries again without the first source, which may have wrong or damaged records.
+    async fn build_from_any(
+        &mut self,
+        replica: &Replica,
+        entry: &AuditCatalogEntry,
+        sources: &Sources,
+    ) -> Result<(), Error> {
+        let mut outcome = self.build(replica, entry, sources).await;
+        for rest in (1..sources.len()).map(|skipped| &sources[skipped..]) {
+            if outcome.is_ok() || !available(rest).covers(entry.first..entry.end) {
+                break;
+            }
+            outcome = self.build(replica, entry, rest).await;
+        }
+        let AuditCatalogEntry { node_id, first, end, .. } = entry;
+        outcome.map_err(|error| {
+            Error::Fault(format!("records {first} to {} of log {node_id}: {error}", end - 1))
+        })
+    }
+
+    async fn build(
+        &mut self,
+        replica: &Replica,
+        entry: &AuditCatalogEntry,
+        sources: &Sources,
+    ) -> Result<(), Error> {
+        let (node_id, begun) = (entry.node_id, entry.clone());
+        let key = replica.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key;
+        let mut builder = self.step(move |audit| audit.begin_segment(&begun, &key)).await?;
+        while !builder.is_complete() {
+            let from = builder.next();
+            let source = sources.iter().find(|(_, held)| held.contains(from));
+            let (source, _) = source.ok_or_else(|| Error::Fault(format!("no source has record {from}")))?;
+            let excerpt = self.read(replica, source, node_id, from).await?;
+            builder = self.step(move |_| builder.add(&excerpt).map(|()| builder)).await?;
+        }
+        self.step(move |audit| audit.install_segment(builder)).await
+    }
+
+    async fn read(
+        &mut self,
+        replica: &Replica,
+        source: &Source,
+        node_id: u64,
+        from: u64,
+    ) -> Result<AuditExcerpt, Error> {
+        match source {
+            Source::Local => self.step(move |audit| audit.excerpt(node_id, from, STEP_BYTES)).await,
+            Source::State => {
+                let read = write_log::read(replica, from, STEP_BYTES).await?;
+                self.step(move |audit| audit.excerpt_of_writes(&read)).await
+            }
+            Source::Peer(member) => {
+                let read = replica.calls.read_audit_excerpt(member, node_id, from, CHUNK_TIMEOUT).await;
+                read.map_err(|status| {
+                    Error::Fault(format!("{} does not send them: {}", member.name, status.message()))
+                })
+            }
+        }
+    }
+}

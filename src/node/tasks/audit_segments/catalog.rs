@@ -1,0 +1,124 @@
+//! Proposes changes of the catalog. Any voter proposes the next entry of a log from its own copy, and the first proposal wins. The leader
+//! proposes the expiry of entries.
+
+use std::time::Duration;
+
+use dancu_proto::WRITE_LOG;
+use dancu_proto::store::command::Op;
+use dancu_proto::store::{AuditCatalogHead, Command, ExpireAuditSegments};
+use dancu_store::audit::Segments;
+use dancu_store::audit::sealing::Unsealed;
+use tokio::time::Instant;
+
+use super::{Round, Task};
+use crate::raft::error::Error;
+use crate::raft::leader;
+use crate::tasks::retention;
+
+/// Timeout for the cluster to accept an entry.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+impl Round<'_> {
+    /// True if it is certain that no other voter has any of these records.
+    fn no_voter_has(&self, node_id: u64, records: std::ops::Range<u64>) -> bool {
+        self.voters.iter().all(|(_, listing)| listing.is_some())
+            && self.held_by_voters(node_id).within(&records.into()).is_empty()
+    }
+
+    /// The records that this node may propose to seal next. `signed` is the size of its last checkpoint of the log.
+    fn unsealed(
+        &self,
+        (node_id, head): (u64, &AuditCatalogHead),
+        (log, signed): (&Segments, u64),
+        now_ms: u64,
+    ) -> Result<Option<Unsealed>, Error> {
+        let (held, size) = (log.held(), log.size());
+        // The records of a member are sealed only once it has signed them, so that the catalog never contradicts a checkpoint.
+        let is_member = leader::is_member(&self.replica.raft, node_id);
+        if size < head.end {
+            // After a disaster, only the beginning of an entry may have survived. That part becomes an entry of its own.
+            let is_final = node_id != WRITE_LOG && !is_member && self.no_voter_has(node_id, size..size + 1);
+            let records = self.replica.state.audit_entry(node_id, size)?.map(|entry| entry.first..size);
+            let records = records.filter(|records| is_final && held.covers(records.clone()));
+            return Ok(records.map(|records| Unsealed { records, is_urgent: true, now_ms }));
+        }
+        let from = head.end.max(head.expired);
+        let Some(next) = held.next(from) else { return Ok(None) };
+        // Records are skipped only if they are gone for good. Those that are damaged may be repaired, and a member may send its own again.
+        let may_skip = || {
+            node_id != WRITE_LOG
+                && (head.end == 0 || !is_member)
+                && log.damaged().within(&(from..next.start).into()).is_empty()
+                && self.no_voter_has(node_id, from..next.start)
+        };
+        if next.start > from && !may_skip() {
+            return Ok(None);
+        }
+        let records = next.start..if is_member { next.end.min(signed) } else { next.end };
+        // A voter that lacks some of them can fetch them once they are sealed.
+        let is_urgent = self.voters.iter().filter_map(|(_, listing)| listing.as_ref()).any(|listing| {
+            let end = listing.log(node_id).map_or(0, |log| log.size).min(records.end);
+            !listing.held(node_id).covers(records.start..end)
+        });
+        Ok(Some(Unsealed { records, is_urgent, now_ms }))
+    }
+}
+
+impl Task {
+    /// Proposes the next entry of a log, if one is due. Returns true if the catalog has changed.
+    pub(super) async fn propose(&mut self, round: &Round<'_>, node_id: u64) -> Result<bool, Error> {
+        let (replica, head) = (round.replica, round.catalog.head(node_id));
+        let Some(now_ms) = replica.calls.clocks.agreed(&replica.raft) else { return Ok(false) };
+        let open = move |audit: &dancu_store::audit::Audit| {
+            Ok(audit.segments_of(node_id)?.zip(audit.extent(node_id)))
+        };
+        let Some((log, extent)) = self.step(open).await? else { return Ok(false) };
+        let Some(unsealed) = round.unsealed((node_id, &head), (&log, extent.signed), now_ms)? else {
+            return Ok(false);
+        };
+        let Some(seal) = self.step(move |audit| audit.next_segment(node_id, &head, unsealed)).await? else {
+            return Ok(false);
+        };
+        let (end, op) =
+            (seal.entry.as_ref().map_or(0, |entry| entry.end), Some(Op::SealAuditSegment(seal.into())));
+        let deadline = Instant::now() + TIMEOUT;
+        if let Err(error) = replica.write(Command { op, ..Command::default() }, deadline).await {
+            tracing::debug!(%error, "sealing a segment of the audit trail failed; it will be retried");
+            return Ok(false);
+        }
+        // The next round must see the entry, or it would propose it again.
+        let is_applied = replica.pass(deadline).await.is_ok();
+        Ok(is_applied && replica.state.audit_entry(node_id, end.saturating_sub(1))?.is_some())
+    }
+
+    /// On the leader, proposes the deletion of entries that are older than the longest retention period among the voters. Returns true
+    /// if any were deleted.
+    pub(super) async fn expire(&self, round: &Round<'_>) -> Result<bool, Error> {
+        let replica = round.replica;
+        if self.retention_ms == 0 || !replica.leads() {
+            return Ok(false);
+        }
+        let Some(now_ms) = replica.entry_time().await else { return Ok(false) };
+        let mut oldest = Vec::new();
+        for node_id in round.catalog.heads.keys() {
+            oldest.extend(replica.state.audit_entry(*node_id, round.catalog.head(*node_id).first)?);
+        }
+        oldest.retain(|entry| entry.dated_ms < now_ms.saturating_sub(self.retention_ms));
+        if oldest.is_empty() {
+            return Ok(false);
+        }
+        let period = retention::agreed_period(replica, self.retention_ms, |it| {
+            it.audit_days.saturating_mul(86_400_000)
+        });
+        let Some(dated_before_ms) = period.await.map(|period| now_ms.saturating_sub(period)) else {
+            return Ok(false);
+        };
+        let mut has_deleted = false;
+        for entry in oldest.iter().filter(|entry| entry.dated_ms < dated_before_ms) {
+            let op = Op::ExpireAuditSegments(ExpireAuditSegments { node_id: entry.node_id, dated_before_ms });
+            // After a failure, the next leader or the next round tries again.
+            has_deleted |= replica.proposer.propose_own(op).await.is_ok();
+        }
+        Ok(has_deleted)
+    }
+}

@@ -1,0 +1,142 @@
+//! Builds missing segments from records that an operator sends with `dancu audit fetch`.
+//!
+//! Nodes cannot read a backup, because they lack its private key. The operator's command therefore asks what is missing, and sends it.
+//! It needs no trust: a segment is kept only if it has the root of a catalog entry, or of a former member's committed checkpoint.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use dancu_proto::WRITE_LOG;
+use dancu_proto::cluster::{SupplyAuditRecordsRequest, SupplyAuditRecordsResponse};
+use dancu_proto::store::{AuditCatalogEntry, AuditExcerpt};
+use dancu_store::audit::sealed::Builder;
+use dancu_store::audit::{self, Audit, AuditError};
+use dancu_store::storage::ranges::Ranges;
+use prost::Message;
+
+use crate::raft::error::Error;
+use crate::raft::leader;
+use crate::raft::node::Node;
+use crate::raft::replica::Replica;
+use crate::tasks::audit_listing::Catalog;
+
+/// The segment that an operator is sending.
+pub type Supplied = tokio::sync::Mutex<Option<Builder>>;
+
+/// What this node lacks of one log.
+struct Lacking {
+    node_id: u64,
+    records: Ranges,
+    /// The signed records of a former member that follow the catalog.
+    unsealed: Option<AuditCatalogEntry>,
+}
+
+async fn lacking(replica: &Replica, audit: &Arc<Audit>) -> Result<Vec<Lacking>, Error> {
+    let catalog = Catalog::of(replica)?;
+    let logs: BTreeSet<u64> =
+        (1..replica.state.applied().next_node_id).chain(catalog.heads.keys().copied()).collect();
+    let mut all = Vec::new();
+    for node_id in logs.into_iter().filter(|node_id| *node_id != WRITE_LOG) {
+        let (audit, head) = (audit.clone(), catalog.head(node_id));
+        let log = audit::blocking(move || audit.segments_of(node_id).ok().flatten()).await?;
+        let held = log.map(|log| log.held().with(&log.sealed().held())).unwrap_or_default();
+        let signed =
+            replica.state.audit_checkpoint(node_id)?.filter(|_| !leader::is_member(&replica.raft, node_id));
+        // Without a catalog, it is unknown where the log starts.
+        let first = if head.end > 0 { head.end } else { held.next(0).map_or(0, |held| held.start) };
+        let unsealed = signed.filter(|signed| signed.size > first).map(|signed| AuditCatalogEntry {
+            node_id,
+            first,
+            end: signed.size,
+            root: signed.root,
+            bytes: u64::MAX,
+            ..AuditCatalogEntry::default()
+        });
+        let wanted: Ranges =
+            unsealed.iter().map(|it| it.first..it.end).chain(std::iter::once(head.first..head.end)).collect();
+        all.push(Lacking { node_id, records: wanted.without(&held), unsealed });
+    }
+    Ok(all)
+}
+
+/// The first segment with missing records at or after a position.
+fn next_entry(
+    replica: &Replica,
+    lacking: &[Lacking],
+    (node_id, position): (u64, u64),
+) -> Result<Option<AuditCatalogEntry>, Error> {
+    for log in lacking.iter().filter(|log| log.node_id >= node_id) {
+        let mut from = if log.node_id == node_id { position } else { 0 };
+        while let Some(missing) = log.records.next(from) {
+            let entry =
+                replica.state.audit_entry(log.node_id, missing.start)?.or_else(|| log.unsealed.clone());
+            match entry.filter(|entry| missing.start < entry.end) {
+                Some(entry) if entry.first < missing.end => return Ok(Some(entry)),
+                // The catalog skips these records.
+                _ => from = missing.end,
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Adds an excerpt to a segment. Returns the builder unless the segment is complete. Blocks.
+fn add(audit: &Audit, mut builder: Builder, excerpt: &[u8]) -> Result<Option<Builder>, AuditError> {
+    let excerpt = AuditExcerpt::decode(excerpt)
+        .map_err(|_| AuditError::Closed("the excerpt cannot be decoded".to_owned()))?;
+    builder.add(&excerpt)?;
+    if builder.is_complete() { audit.install_segment(builder).map(|()| None) } else { Ok(Some(builder)) }
+}
+
+impl Node {
+    /// Handles `ClusterAdmin.SupplyAuditRecords`.
+    ///
+    /// # Errors
+    /// [`Error::ClusterState`] unless this node is a voter with an audit log; [`Error::Fault`] if the disk fails.
+    pub(crate) async fn supply_audit_records(
+        &self,
+        SupplyAuditRecordsRequest { node_id, position, excerpt }: SupplyAuditRecordsRequest,
+    ) -> Result<SupplyAuditRecordsResponse, Error> {
+        let (replica, audit) = self.central_audit()?;
+        let (mut supplied, mut rejected) = (replica.supplied.lock().await, String::new());
+        let mut builder = supplied
+            .take()
+            .filter(|it| (it.entry().node_id, it.next()) == (node_id, position) && !excerpt.is_empty());
+        let mut missing = lacking(replica, audit).await?;
+        let mut entry = next_entry(replica, &missing, (node_id, position))?;
+        if let Some(begun) =
+            entry.clone().filter(|it| (it.node_id, it.first) == (node_id, position) && !excerpt.is_empty())
+        {
+            let (audit, head) = (audit.clone(), replica.state.audit_head(node_id)?);
+            let key = replica.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key;
+            let begin = move || {
+                if node_id != audit.owner().node_id {
+                    audit.open_copy(node_id, &head)?;
+                }
+                audit.begin_segment(&begun, &key)
+            };
+            builder = Some(audit::blocking(begin).await??);
+        }
+        if let Some(builder) = builder {
+            let (logs, first) = (audit.clone(), builder.entry().first);
+            match audit::blocking(move || add(&logs, builder, &excerpt)).await? {
+                Ok(builder) => *supplied = builder,
+                Err(AuditError::Closed(why)) => rejected = why,
+                Err(error) => return Err(error.into()),
+            }
+            if supplied.is_none() {
+                missing = lacking(replica, audit).await?;
+                entry = next_entry(replica, &missing, (node_id, first))?;
+            }
+        }
+        let entry = supplied.as_ref().map(|builder| builder.entry().clone()).or(entry).unwrap_or_default();
+        Ok(SupplyAuditRecordsResponse {
+            cluster_id: audit.owner().cluster_id.clone(),
+            node_id: entry.node_id,
+            position: supplied.as_ref().map_or(entry.first, Builder::next),
+            end: entry.end,
+            missing_records: missing.iter().map(|log| log.records.count()).sum(),
+            rejected,
+        })
+    }
+}

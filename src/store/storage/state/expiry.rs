@@ -1,0 +1,121 @@
+//! Deletes the rows of the policy table that have ended: guess budgets, officers' daily counts, consents and change requests.
+//!
+//! The leader searches for such rows outside the log, and proposes their keys. The command checks each row again, because it may have
+//! changed meanwhile.
+//!
+//! A withdrawn consent stays until after its original end. Otherwise a repeated grant, or the restore of an earlier state, could put
+//! it back into force.
+
+use bytes::Bytes;
+use dancu_domain::policy::{PolicyKey, budget};
+use dancu_proto::registry::ConsentRecord;
+use dancu_proto::store::policy_row::Row as Kind;
+use dancu_proto::store::{DeletedConsentsRow, ExpireRows, PolicyRow};
+use rocksdb::ReadOptions;
+
+use super::StateStore;
+use super::staged::Tables;
+use super::tables::{CONSENTS, DELETED_CONSENTS_KEY, Row, Table, policy_key, split_guesses_key};
+use super::view::StateView;
+use crate::storage::error::StorageError;
+
+/// The number of rows that one step of a search reads.
+const SEARCHED_AT_ONCE: usize = 4096;
+
+/// The number of keys in one command.
+const DELETED_AT_ONCE: usize = 256;
+
+fn ended_at_ms(consent: &ConsentRecord) -> u64 {
+    consent.until_ms.max(consent.withdrawn_at_ms)
+}
+
+fn is_due(key: &[u8], row: &Kind, now_ms: u64, closed_before_ms: u64) -> bool {
+    match row {
+        // The row for everyone holds the lifted periods.
+        Kind::Guesses(row) => {
+            split_guesses_key(key).is_some_and(|(_, uid)| uid != budget::EVERYONE)
+                && budget::until_ms(row) <= now_ms
+        }
+        Kind::OfficerReads(row) => row.until_ms <= now_ms,
+        Kind::Consent(consent) => key.starts_with(CONSENTS) && ended_at_ms(consent) < closed_before_ms,
+        Kind::ChangeRequest(row) => {
+            row.request.as_ref().is_some_and(|request| (1..closed_before_ms).contains(&request.closed_at_ms))
+        }
+        _ => false,
+    }
+}
+
+/// Deletes the rows that are due, with those that refer to them. Returns their number.
+pub(super) fn delete(tables: &mut Tables<'_>, asked: &ExpireRows, now_ms: u64) -> Result<u32, StorageError> {
+    let mut count = 0;
+    for key in &asked.keys {
+        let row = tables.row::<PolicyRow>(key)?.and_then(|row| row.row);
+        let Some(row) = row.filter(|row| is_due(key, row, now_ms, asked.closed_before_ms.min(now_ms))) else {
+            continue;
+        };
+        tables.rows.delete(Table::Policy, key);
+        count += 1;
+        match row {
+            Kind::Consent(consent) => {
+                let before: DeletedConsentsRow = tables.row(DELETED_CONSENTS_KEY)?.unwrap_or_default();
+                let ended_at_ms = ended_at_ms(&consent).max(before.ended_at_ms);
+                tables.rows.put(DELETED_CONSENTS_KEY, &DeletedConsentsRow { ended_at_ms });
+                let by_person = PolicyKey::ConsentOf(consent.person_uid, consent.consent_id);
+                tables.rows.delete(Table::Policy, &policy_key(&by_person));
+            }
+            Kind::ChangeRequest(row) => {
+                let id = row.request.unwrap_or_default().id;
+                for queue in row.queues {
+                    tables
+                        .rows
+                        .delete(Table::Policy, &policy_key(&PolicyKey::Queued { queue, id: id.clone() }));
+                }
+            }
+            _ => {}
+        }
+    }
+    Ok(count)
+}
+
+impl StateStore {
+    /// Searches a few rows from the key `from` on. Returns the command that deletes those that are due, and the key at which the
+    /// search continues. Blocks.
+    ///
+    /// # Errors
+    /// Disk failures.
+    #[doc(hidden)]
+    pub fn due_rows(
+        &self,
+        from: &[u8],
+        now_ms: u64,
+        closed_before_ms: u64,
+    ) -> Result<(ExpireRows, Option<Vec<u8>>), StorageError> {
+        let (generation, mut options) = (self.live().generation, ReadOptions::default());
+        options.fill_cache(false);
+        let mut due = ExpireRows { keys: Vec::new(), closed_before_ms };
+        for (number, row) in generation.rows_from(Table::Policy, from, options).enumerate() {
+            let (key, value) = row?;
+            if number == SEARCHED_AT_ONCE || due.keys.len() == DELETED_AT_ONCE {
+                return Ok((due, Some(key.into())));
+            }
+            if PolicyRow::from_value(&value)?
+                .row
+                .is_some_and(|row| is_due(&key, &row, now_ms, closed_before_ms))
+            {
+                due.keys.push(Bytes::copy_from_slice(&key));
+            }
+        }
+        Ok((due, None))
+    }
+}
+
+impl StateView {
+    /// The latest time at which a deleted consent ended; 0 if none was deleted.
+    ///
+    /// # Errors
+    /// Disk failures.
+    #[doc(hidden)]
+    pub fn deleted_consents_until_ms(&self) -> Result<u64, StorageError> {
+        Ok(self.generation.row::<DeletedConsentsRow>(DELETED_CONSENTS_KEY)?.map_or(0, |row| row.ended_at_ms))
+    }
+}

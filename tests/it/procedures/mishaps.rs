@@ -1,0 +1,134 @@
+//! What happens to an audit trail over the years: bits flip, files disappear, and clocks are wrong.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use dancu::config::Role;
+use dancu::proto::registry::population_registry_client::PopulationRegistryClient;
+use dancu::proto::registry::{ReadPersonRequest, RequestContext};
+use dancu_harness::{api, program};
+use futures::{StreamExt, stream};
+use rand::RngExt as _;
+use rand::seq::IndexedRandom as _;
+
+use super::load::READ_PERSON;
+use super::site::{RETENTION_DAYS, Site, until};
+use crate::cluster_clocks::shifted;
+
+/// Enough reads to fill a segment of 1 MiB and the next file of the tail.
+const READS_PER_SEGMENT: usize = 5_000;
+
+/// The files in the directories of a node's audit logs, each with the name of its directory.
+fn audit_files(data: &Path) -> Vec<(String, PathBuf)> {
+    let list =
+        |folder: PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+    let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
+    let mut all: Vec<_> =
+        list(data.join("audit")).flat_map(|log| list(log.clone()).map(move |it| (name(&log), it))).collect();
+    all.sort();
+    all
+}
+
+fn has_extension(path: &Path, wanted: &str) -> bool {
+    path.extension().is_some_and(|extension| extension == wanted)
+}
+
+impl Site {
+    /// Reads another person than the agencies do, until a node has sealed a further segment of its log.
+    pub async fn fill_segment(&self, node: usize) {
+        let (data, own) =
+            (self.config(node).data_dir, self.status(node).await.member.unwrap().node_id.to_string());
+        let sealed = || {
+            audit_files(&data)
+                .into_iter()
+                .filter(|(log, it)| *log == own && has_extension(it, "sealed"))
+                .count()
+        };
+        let (before, address) = (sealed(), self.fleet.nodes[node].client_address());
+        let registry = PopulationRegistryClient::new(dancu::client::channel(&address, None).unwrap());
+        let long = "x".repeat(40);
+        let context = RequestContext {
+            case_id: long.clone(),
+            officer_id: long.clone(),
+            integration_code: long.clone(),
+            purpose: long.clone(),
+            ..api::context(&long).unwrap()
+        };
+        let request = ReadPersonRequest {
+            context: Some(context),
+            ..api::read(api::by_uid(READ_PERSON + 1), api::stale(60_000))
+        };
+        let read = async |_| drop(registry.clone().read_person(request.clone()).await);
+        stream::iter(0..READS_PER_SEGMENT).for_each_concurrent(64, read).await;
+        until(async || (sealed() > before).then_some(()).ok_or(format!("n{node} seals nothing"))).await;
+    }
+
+    /// Flips a bit in a file of the audit trail, or deletes the file, while its node runs or is down.
+    pub async fn damage(&mut self, deletes: bool) {
+        let node = *self.members.choose(&mut self.rng).unwrap();
+        let own = self.status(node).await.member.unwrap().node_id.to_string();
+        let is_running: bool = self.rng.random();
+        if !is_running {
+            self.fleet.nodes[node].kill().unwrap();
+        }
+        // A node whose own tail is damaged must be replaced.
+        let is_target = |(log, path): &(String, PathBuf)| {
+            has_extension(path, "sealed")
+                || (*log != own && (has_extension(path, "log") || has_extension(path, "sst")))
+        };
+        let mut files: Vec<_> =
+            audit_files(&self.config(node).data_dir).into_iter().filter(is_target).collect();
+        if self.rng.random() && files.iter().any(|(_, path)| has_extension(path, "sealed")) {
+            files.retain(|(_, path)| has_extension(path, "sealed"));
+        }
+        let (path, share) =
+            (files.choose(&mut self.rng).map(|(_, path)| path.clone()), self.rng.random::<f64>());
+        println!("n{node}, running: {is_running}, {path:?}");
+        let damaged = path.as_ref().and_then(|path| {
+            if deletes { std::fs::remove_file(path).ok().map(|()| None) } else { flip(path, share) }
+        });
+        if is_running && self.config(node).role == Role::Central {
+            self.verify().await;
+        }
+        // The scrub begins again after a start.
+        self.restart(node).await;
+        until(async || {
+            let is_broken =
+                |path: &PathBuf| has_extension(path, "sealed") && damaged == Some(std::fs::read(path).ok());
+            let problems = self.status(node).await.problems;
+            let is_repaired = problems.is_empty() && !path.as_ref().is_some_and(is_broken);
+            is_repaired.then_some(()).ok_or(format!("n{node} does not repair {path:?}: {problems:?}"))
+        })
+        .await;
+    }
+
+    /// Runs a node with a clock that is wrong by more than the retention period, until it has sealed a segment.
+    pub async fn skew_clock(&mut self) {
+        let node = *self.members.choose(&mut self.rng).unwrap();
+        let days = if self.rng.random() { 2 } else { -2 } * RETENTION_DAYS.cast_signed();
+        println!("n{node}, {days} days");
+        let folder = tempfile::tempdir().unwrap();
+        let (script, prefix) = (folder.path().join("dancu"), shifted(folder.path(), days * 86_400).join(" "));
+        std::fs::write(&script, format!("#!/bin/sh\nexec {prefix} {} \"$@\"\n", program().display()))
+            .unwrap();
+        std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
+        self.fleet.nodes[node].run_next(&script);
+        self.restart(node).await;
+        self.fill_segment(node).await;
+        self.verify().await;
+        self.fleet.nodes[node].run_next(&program());
+        self.restart(node).await;
+    }
+}
+
+/// Flips a bit in place. Returns the file's new content, or `None` if the file is gone.
+fn flip(path: &Path, share: f64) -> Option<Option<Vec<u8>>> {
+    let (file, mut content) =
+        (std::fs::File::options().write(true).open(path).ok()?, std::fs::read(path).ok()?);
+    // The space after the records of a tail is unused.
+    let used = content.iter().rposition(|byte| *byte != 0)?;
+    let at = (used as f64 * share) as usize;
+    content[at] ^= 1;
+    std::os::unix::fs::FileExt::write_all_at(&file, &content[at..=at], at as u64).unwrap();
+    Some(Some(content))
+}
