@@ -283,6 +283,25 @@ groups:
           summary: "{{ $labels.instance }} cannot record accesses and answers no reads"
           description: Its log has the file and the error.
 
+      # These two rules cover the problems of `dancu cluster status` that have no rule of their own.
+      - alert: DancuTwoClusters
+        expr: max by (job) (dancu_problem{kind="former_cluster"})
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: The cluster that this one has replaced is still running
+          description: Unless this is a test restore, stop all nodes of one of the two clusters. dancu cluster status names them.
+
+      - alert: DancuProblem
+        expr: |
+          max by (job, kind, node) (dancu_problem{severity="ticket",
+            kind!~"backup.*|certificate|disk_low|no_cluster|not_ready|out_of_service|silent|stalled"})
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The cluster status reports the problem {{ $labels.kind }} {{ $labels.node }}"
+          description: dancu cluster status describes the problem and its remedy.
+
       # The voters remember which nodes write a backup, so this rule needs no metric of the node that is down, and no history.
       - alert: DancuBackupStopped
         expr: |

@@ -103,23 +103,11 @@ def raises(*alerts: str):
     return register
 
 
-def metric(node: Node, series: str) -> float:
-    found = re.search(rf"^{re.escape(series)} (\S+)$", node.get("/metrics") or "", re.MULTILINE)
-    return float(found[1]) if found else 0
-
-
 def write(cluster: Cluster, node: Node, number: int = 0) -> None:
     """Tries to change the person's record."""
     patch = json.dumps({"phone_numbers": [f"09012345{number:02}"]})
     done = cluster.dancu("person", "patch", PERSONAL_ID, patch, "--endpoints", f"{node.host}:7001", "--timeout", 3)
     assert done.returncode in (0, 3), done.stderr
-
-
-def write_backup(cluster: Cluster, node: Node) -> None:
-    location = cluster.directory / f"{node.name}-backup"
-    location.mkdir()
-    key = re.search(r"dancu-backup-public-\w+", cluster.must("backup", "key", f"{node.name}.key"))[0]
-    node.settings |= {"backup_to": location, "backup_key": key, "backup_log_every_ms": 500}
 
 
 def populate(cluster: Cluster) -> None:
@@ -172,7 +160,7 @@ def new_node(cluster, recording):
     for number in range(12):
         write(cluster, cluster.leader(), number)
     new = cluster.define("province-2")
-    write_backup(cluster, new)
+    new.back_up(cluster, 500)
     new.start()
     recording.targets.append(new)
     recording.observe(minutes=20)
@@ -181,13 +169,13 @@ def new_node(cluster, recording):
     run("iptables", *large, "--jump", "DROP")
     adding = threading.Thread(target=cluster.dancu, args=("cluster", "add", new.peer))
     adding.start()
-    eventually("the snapshot", lambda: metric(new, "dancu_snapshot_size_bytes"))
+    eventually("the snapshot", lambda: new.metric("dancu_snapshot_size_bytes"))
     recording.observe(minutes=20)
     assert not new.get("/readyz"), "the transfer ended too soon"
     run("iptables", "--flush")
     new.wait_until_ready()
     adding.join()
-    eventually("its backup", lambda: metric(new, "dancu_backup_newest_seconds"))
+    eventually("its backup", lambda: new.metric("dancu_backup_newest_seconds"))
     recording.observe(minutes=5)
 
 
@@ -222,7 +210,7 @@ def disk_hangs(cluster, recording):
     leader, follower = cluster.leader(), cluster.followers()[0]
     with hung_disks([follower]):
         write(cluster, leader)
-        eventually("the stall", lambda: metric(follower, 'dancu_stalled_seconds{cause="log_disk"}'))
+        eventually("the stall", lambda: follower.metric('dancu_stalled_seconds{cause="log_disk"}'))
         recording.observe(minutes=1)
 
 
@@ -231,7 +219,7 @@ def disks_of_both_followers_hang(cluster, recording):
     leader = cluster.leader()
     with hung_disks(cluster.followers()):
         write(cluster, leader)
-        eventually("the stall", lambda: metric(leader, 'dancu_stalled_seconds{cause="commit"}'))
+        eventually("the stall", lambda: leader.metric('dancu_stalled_seconds{cause="commit"}'))
         recording.observe(minutes=2)
 
 
@@ -244,6 +232,23 @@ def recovery_is_not_confirmed(cluster, recording):
     survivor.start()
     survivor.wait_until_ready()
     recording.observe(minutes=2)
+
+
+@raises("TwoClusters", "AgenciesRefused")
+def recovery_beside_a_running_cluster(cluster, recording):
+    survivor = cluster.followers()[0]
+    survivor.stop()
+    cluster.must("recover", "apply", "--data-dir", survivor.settings["data_dir"], "--yes")
+    survivor.start()
+    eventually("the problem", lambda: 'kind="former_cluster"' in (survivor.get("/metrics") or ""))
+    recording.observe(minutes=2)
+
+
+@raises("Problem")
+def retention_differs(cluster, recording):
+    cluster.followers()[0].restart(audit_retention_days=30)
+    eventually("the problem", lambda: 'kind="retention_differs"' in cluster.leader().get("/metrics"))
+    recording.observe(minutes=16)
 
 
 @raises("DecisionsDiffer")
@@ -259,7 +264,7 @@ def disk_fills(cluster, recording):
     node = cluster.followers()[0]
     (node.disk / "filler").write_bytes(bytes(100 << 20))
     run("mount", "-o", f"remount,size={int(shutil.disk_usage(node.disk).used * 1.03)}", node.disk)
-    eventually("the measurement", lambda: metric(node, "dancu_disk_size_bytes") < 1 << 30)
+    eventually("the measurement", lambda: node.metric("dancu_disk_size_bytes") < 1 << 30)
     recording.observe(minutes=6)
 
 
@@ -315,7 +320,7 @@ def backup_node_is_empty(cluster, recording):
 @raises("NoBackup")
 def backup_is_turned_off(cluster, recording):
     cluster.nodes[3].restart(backup_to="", backup_key="")
-    eventually("the voters to notice", lambda: not any(metric(node, "dancu_backup_nodes") for node in cluster.nodes))
+    eventually("the voters to notice", lambda: not any(node.metric("dancu_backup_nodes") for node in cluster.nodes))
     recording.observe(minutes=11)
 
 
@@ -364,11 +369,11 @@ def passes(name: str) -> bool:
     scenario, expected = SCENARIOS[name]
     with Cluster(sys.argv[1]) as cluster:
         province = cluster.define("province-1")
-        write_backup(cluster, province)
+        province.back_up(cluster, 500)
         for node in cluster.central:
             node.settings |= {"raft_check_every_entries": 1}
         cluster.form()
-        eventually("the backup", lambda: metric(province, "dancu_backup_newest_seconds") and metric(cluster.leader(), "dancu_backup_nodes"))
+        eventually("the backup", lambda: province.metric("dancu_backup_newest_seconds") and cluster.leader().metric("dancu_backup_nodes"))
         recording = Recording(cluster)
         recording.observe(minutes=5)
         scenario(cluster, recording)

@@ -1,7 +1,7 @@
 """Runs a cluster of node processes with TLS, and injects faults. Needs the private namespaces of `isolated` in scripts/lib.sh.
 
 Node N listens on 127.0.1.N with the default ports. It runs with the group ID N, by which iptables recognizes its connections, and
-has a tmpfs as its disk.
+by default has a tmpfs as its disk.
 """
 
 import http.client
@@ -50,7 +50,8 @@ class Node:
         self.peer, self.disk, self.log = f"{self.host}:7002", cluster.directory / name, cluster.directory / f"{name}.log"
         self.program, self.process = cluster.program, None
         self.disk.mkdir()
-        run("mount", "-t", "tmpfs", "-o", "size=2g", "tmpfs", self.disk)
+        if cluster.in_memory:
+            run("mount", "-t", "tmpfs", "-o", "size=2g", "tmpfs", self.disk)
         cluster.must("certs", "issue", "node", name, "--host", self.host)
         self.settings = {
             "name": name,
@@ -64,10 +65,25 @@ class Node:
             "storage_block_cache_mb": 32,
         }
 
+    def environment(self) -> dict[str, str]:
+        return ENVIRONMENT | {f"DANCU_{key.upper()}": str(value) for key, value in self.settings.items()}
+
+    def encrypt(self) -> None:
+        key = self.disk / "master.key"
+        key.touch(mode=0o600)
+        key.write_text(os.urandom(32).hex())
+        self.settings["encryption_key_file"] = key
+
+    def back_up(self, cluster: "Cluster", every_ms: int) -> None:
+        """Makes this node write a backup. The private key is NAME.key in the cluster's directory."""
+        location = cluster.directory / f"{self.name}-backup"
+        location.mkdir()
+        key = re.search(r"dancu-backup-public-\w+", cluster.must("backup", "key", f"{self.name}.key"))[0]
+        self.settings |= {"backup_to": location, "backup_key": key, "backup_log_every_ms": every_ms}
+
     def start(self) -> None:
-        variables = {f"DANCU_{key.upper()}": str(value) for key, value in self.settings.items()}
         with self.log.open("a") as log:
-            self.process = subprocess.Popen([self.program, "node"], env=ENVIRONMENT | variables, group=self.number, stdout=log, stderr=log)
+            self.process = subprocess.Popen([self.program, "node"], env=self.environment(), group=self.number, stdout=log, stderr=log)
         eventually(f"{self.name} to start", lambda: self.get("/healthz"))
 
     def stop(self, how: int = signal.SIGTERM) -> None:
@@ -87,6 +103,10 @@ class Node:
                 return response.read().decode()
         except (OSError, http.client.HTTPException):
             return None
+
+    def metric(self, series: str) -> float:
+        found = re.search(rf"^{re.escape(series)} (\S+)$", self.get("/metrics") or "", re.MULTILINE)
+        return float(found[1]) if found else 0
 
     def wait_until_ready(self) -> None:
         eventually(f"{self.name} to be ready", lambda: self.get("/readyz"))
@@ -121,12 +141,12 @@ class Node:
 
 
 class Cluster:
-    """Three central nodes, which `form` starts. The context manager removes them, and prints their logs after a failure."""
+    """Central nodes, which `form` starts. The context manager removes them, and prints their logs after a failure."""
 
-    def __init__(self, program: str) -> None:
-        self.program, self.directory, self.nodes = program, pathlib.Path(tempfile.mkdtemp()), []
+    def __init__(self, program: str, voters: int = 3, in_memory: bool = True) -> None:
+        self.program, self.directory, self.nodes, self.in_memory = program, pathlib.Path(tempfile.mkdtemp()), [], in_memory
         self.must("certs", "init", "--operator", "admin", "--agency", "G01", "--agency", "BANK01")
-        self.central = [self.define(f"central-{number}") for number in (1, 2, 3)]
+        self.central = [self.define(f"central-{number}") for number in range(1, voters + 1)]
 
     def __enter__(self) -> "Cluster":
         return self
@@ -137,7 +157,8 @@ class Cluster:
                 node.kill()
                 if failure:
                     print(f"{node.name}:", *node.log.read_text().splitlines()[-5:], sep="\n    ")
-            run("umount", "--lazy", node.disk)
+            if self.in_memory:
+                run("umount", "--lazy", node.disk)
         run("iptables", "--flush")
         shutil.rmtree(self.directory)
 
@@ -186,12 +207,15 @@ class Cluster:
         leader = self.leader()
         return [node for node in self.central if node is not leader]
 
-    def call(self, node: Node, agency: str, method: str, request: dict) -> int:
-        """Calls a method with JSON, and returns the HTTP status."""
+    def connect(self, node: Node, agency: str, timeout: float = 30) -> http.client.HTTPSConnection:
         certificate = self.certificate(f"agency-{agency}")
         tls = ssl.create_default_context(cafile=certificate / "authority.pem")
         tls.load_cert_chain(certificate / "holder.pem", certificate / "holder.key")
-        connection = http.client.HTTPSConnection(node.host, 7001, context=tls, timeout=30)
+        return http.client.HTTPSConnection(node.host, 7001, context=tls, timeout=timeout)
+
+    def call(self, node: Node, agency: str, method: str, request: dict) -> int:
+        """Calls a method with JSON, and returns the HTTP status."""
+        connection = self.connect(node, agency)
         connection.request("POST", f"/dancu.registry.v1.{method}", json.dumps(request), {"Content-Type": "application/json"})
         response = connection.getresponse()
         response.read()
