@@ -2,15 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::Path;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
 use dancu::cli::lab::fleet::Host;
 use dancu::machine::now_ms;
 use dancu::proto::registry::{ReadOptions, ReadPersonRequest};
+use dancu_harness::command::run;
 use dancu_harness::people::citizen;
-use dancu_harness::{Cluster, TIMEOUT, api, eventually};
+use dancu_harness::{Cluster, TIMEOUT, api, eventually, program};
 use futures::future::join_all;
 
 /// A shim that shifts a process's clock. libfaketime cannot be used, because a node does not start under it.
@@ -34,6 +36,14 @@ pub fn shifted(folder: &Path, seconds: i64) -> Vec<String> {
     compiler.args(["-shared", "-fPIC", &format!("-DAHEAD={seconds}"), "-o"]).arg(&library).arg(&source);
     assert!(compiler.status().unwrap().success());
     vec!["env".to_owned(), format!("LD_PRELOAD={}", library.display())]
+}
+
+/// A script in `folder` that runs dancu with its clock shifted.
+pub fn shifted_program(folder: &Path, days: i64) -> PathBuf {
+    let (script, prefix) = (folder.join("dancu"), shifted(folder, days * 86_400).join(" "));
+    std::fs::write(&script, format!("#!/bin/sh\nexec {prefix} {} \"$@\"\n", program().display())).unwrap();
+    std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
+    script
 }
 
 /// Three hosts. The clock of the first is five days ahead.
@@ -104,4 +114,28 @@ async fn cluster_clocks_fast_clock_of_a_voter_deletes_no_audit_record() {
     };
     let sealed = eventually("the copy to get three segments", 2 * TIMEOUT, three_segments).await;
     assert!(sealed.first().unwrap().starts_with(&format!("{:020}-", 0)), "{sealed:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_clocks_consent_is_deleted_only_after_its_retention_period() {
+    let mut cluster = Cluster::start_with(1, 0, |config| config.storage.closed_retention_days = 30).await;
+    let endpoint = cluster.fleet.nodes[0].client_address();
+    api::registry(&endpoint).create_person(api::create("add", citizen(1))).await.unwrap();
+    let consent = |arguments: &str| {
+        let (code, out, err) = run(format!("consent {arguments} -e {endpoint}").split(' '));
+        assert_eq!(code, 0, "{err}");
+        out
+    };
+    for (id, days) in [("long-ago", 10), ("recently", 90)] {
+        let until = (jiff::Timestamp::from_millisecond(now_ms().cast_signed()).unwrap()
+            + Duration::from_hours(24 * days))
+        .strftime("%F");
+        consent(&format!("grant uid=1 {id} --to BANK01 --fields birth_name --for credit --until {until}"));
+    }
+    let folder = tempfile::tempdir().unwrap();
+    cluster.node(0).kill().unwrap();
+    cluster.node(0).run_next(&shifted_program(folder.path(), 100));
+    cluster.restart(0).await;
+    let without_the_first = async || Some(consent("list uid=1")).filter(|list| !list.contains("long-ago"));
+    assert!(eventually("the deletion", TIMEOUT, without_the_first).await.contains("recently"));
 }

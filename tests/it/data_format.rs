@@ -443,7 +443,7 @@ async fn data_format_of_a_sealed_audit_trail_is_read_also_from_a_backup() {
     assert!(is_sealed(&fixture.join("data"), 1));
     let address = host.peer_address();
     let cluster = Cluster::going_on(vec![host], |config| {
-        (config.known_peers, config.encryption.key_file) = (Some(address), Some(key))
+        (config.known_peers, config.encryption.key_file) = (Some(address), Some(key));
     });
     cluster.ready(0).await;
     has_saved_trail(&cluster, &fixture).await;

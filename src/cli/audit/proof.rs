@@ -370,6 +370,11 @@ fn report_text(report: &Report, pinned: bool) -> String {
     let Report { owner, first, size, checkpoints, covered, .. } = report;
     let mut text = format!("good: {}, records {first} to {size} (not included)\n", log_title(owner.node_id));
     text += &format!("{}root {}\n", caveat(owner.node_id), hex(&report.root));
+    if *first > 0 {
+        text += &format!(
+            "RECORDS BEFORE {first} ARE NOT HERE: they have expired, were not exported, or were removed\n"
+        );
+    }
     if *checkpoints == 0 {
         return text + "no checkpoint covers these records: only their stored hashes were compared";
     }

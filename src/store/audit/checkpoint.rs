@@ -45,7 +45,11 @@ pub(super) const KEY: &str = "key";
 pub(super) const FILE: &str = "checkpoints";
 
 /// A node's signing key.
-pub struct Key(Ed25519KeyPair);
+pub struct Key {
+    pair: Ed25519KeyPair,
+    /// The plaintext of its file.
+    stored: Vec<u8>,
+}
 
 impl Key {
     /// Like [`Key::open_with`], without encryption.
@@ -76,7 +80,13 @@ impl Key {
         }
         let sealed = files.read(&path).map_err(StorageError::io("read", &path))?;
         let pair = Ed25519KeyPair::from_pkcs8(codec::unseal(&what, &sealed)?);
-        Ok(Self(pair.map_err(|_| StorageError::corrupt(what, "it is not an Ed25519 key"))?))
+        let pair = pair.map_err(|_| StorageError::corrupt(what, "it is not an Ed25519 key"))?;
+        Ok(Self { pair, stored: sealed })
+    }
+
+    /// Writes the key's file again if it is missing or damaged.
+    pub(super) fn restore(&self, folder: &Path, files: &Files) -> Result<(), StorageError> {
+        restore_key_file(&folder.join(KEY), &self.stored, files)
     }
 
     /// Signs a checkpoint of `owner`'s log, whose current state is `tree`.
@@ -87,16 +97,25 @@ impl Key {
             size: tree.size(),
             root: tree.root().to_vec().into(),
             time_ms,
-            public_key: self.0.public_key().as_ref().to_vec().into(),
+            public_key: self.pair.public_key().as_ref().to_vec().into(),
             signature: bytes::Bytes::new(),
             note_signature: bytes::Bytes::new(),
             signer_node_id: 0,
         };
-        let sign = |text: String| self.0.sign(text.as_bytes()).as_ref().to_vec().into();
+        let sign = |text: String| self.pair.sign(text.as_bytes()).as_ref().to_vec().into();
         checkpoint.signature = sign(text(&checkpoint));
         checkpoint.note_signature = sign(note::text(&checkpoint));
         checkpoint
     }
+}
+
+/// Makes a file have a key that is in memory, so that its loss does not stay hidden until the next start.
+pub(super) fn restore_key_file(path: &Path, content: &[u8], files: &Files) -> Result<(), StorageError> {
+    if files.read(path).is_ok_and(|found| found == content) {
+        return Ok(());
+    }
+    tracing::warn!(file = %path.display(), "a key of the audit trail is missing or damaged: it is written again");
+    write_atomically(path, &files.encode(content).map_err(StorageError::io("encrypt", path))?)
 }
 
 /// The signed text.

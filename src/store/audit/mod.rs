@@ -296,6 +296,21 @@ impl Audit {
         }
     }
 
+    /// Writes the files of a log's keys again if they have been lost since they were read. Blocks.
+    ///
+    /// # Errors
+    /// Disk failures.
+    #[doc(hidden)]
+    pub fn restore_keys(&self, node_id: u64) -> Result<(), AuditError> {
+        let _replacing = self.replacing.lock();
+        self.check_running()?;
+        if let Some(own) = self.own().ok().filter(|_| node_id == self.owner.node_id) {
+            own.key.restore(&self.folder_of(node_id), &self.files)?;
+        }
+        let log = self.segments_of(node_id).ok().flatten();
+        Ok(log.map_or(Ok(()), |log| log.sealed().restore_keys())?)
+    }
+
     /// The node and cluster of the log.
     pub fn owner(&self) -> &Owner {
         &self.owner

@@ -116,7 +116,7 @@ impl Audit {
         }
     }
 
-    fn check_running(&self) -> Result<(), AuditError> {
+    pub(super) fn check_running(&self) -> Result<(), AuditError> {
         if *self.ended.lock() { Err(AuditError::Closed("this node is stopping".to_owned())) } else { Ok(()) }
     }
 

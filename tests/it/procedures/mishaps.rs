@@ -1,6 +1,5 @@
 //! What happens to an audit trail over the years: bits flip, files disappear, and clocks are wrong.
 
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use dancu::config::Role;
@@ -13,10 +12,7 @@ use rand::seq::IndexedRandom as _;
 
 use super::load::READ_PERSON;
 use super::site::{RETENTION_DAYS, Site, until};
-use crate::cluster_clocks::shifted;
-
-/// Enough reads to fill a segment of 1 MiB and the next file of the tail.
-const READS_PER_SEGMENT: usize = 5_000;
+use crate::cluster_clocks::shifted_program;
 
 /// The files in the directories of a node's audit logs, each with the name of its directory.
 fn audit_files(data: &Path) -> Vec<(String, PathBuf)> {
@@ -49,8 +45,7 @@ impl Site {
         let long = "x".repeat(40);
         let context = RequestContext {
             case_id: long.clone(),
-            officer_id: long.clone(),
-            integration_code: long.clone(),
+            officer_id: "x".repeat(20),
             purpose: long.clone(),
             ..api::context(&long).unwrap()
         };
@@ -58,9 +53,13 @@ impl Site {
             context: Some(context),
             ..api::read(api::by_uid(READ_PERSON + 1), api::stale(60_000))
         };
-        let read = async |_| drop(registry.clone().read_person(request.clone()).await);
-        stream::iter(0..READS_PER_SEGMENT).for_each_concurrent(64, read).await;
-        until(async || (sealed() > before).then_some(()).ok_or(format!("n{node} seals nothing"))).await;
+        let read = |_| async { registry.clone().read_person(request.clone()).await.err() };
+        until(async || {
+            let errors: Vec<_> = stream::iter(0..1000).map(read).buffer_unordered(64).collect().await;
+            let error = errors.into_iter().flatten().next();
+            (sealed() > before).then_some(()).ok_or(format!("n{node} seals nothing: {error:?}"))
+        })
+        .await;
     }
 
     /// Flips a bit in a file of the audit trail, or deletes the file, while its node runs or is down.
@@ -108,11 +107,7 @@ impl Site {
         let days = if self.rng.random() { 2 } else { -2 } * RETENTION_DAYS.cast_signed();
         println!("n{node}, {days} days");
         let folder = tempfile::tempdir().unwrap();
-        let (script, prefix) = (folder.path().join("dancu"), shifted(folder.path(), days * 86_400).join(" "));
-        std::fs::write(&script, format!("#!/bin/sh\nexec {prefix} {} \"$@\"\n", program().display()))
-            .unwrap();
-        std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).unwrap();
-        self.fleet.nodes[node].run_next(&script);
+        self.fleet.nodes[node].run_next(&shifted_program(folder.path(), days));
         self.restart(node).await;
         self.fill_segment(node).await;
         self.verify().await;

@@ -28,7 +28,7 @@ use tonic::{Request, Response, Status};
 
 use crate::service::lookup::Lookup;
 use crate::service::status;
-use dancu_store::audit::{AuditError, Segments, merkle, record};
+use dancu_store::audit::{AuditError, Segments, checkpoint, merkle, record};
 
 service! {
     registry::audit_server::Audit;
@@ -91,16 +91,18 @@ async fn inclusion(call: &Lookup, request: ProveInclusionRequest) -> Result<Prov
     let node_id = requested_node(call, request.node_id)?;
     let (segments, checkpoint) = provable(call, node_id).await?;
     let (position, size) = (request.position, checkpoint.size);
-    if position >= size || position < segments.first() {
+    if position >= size || position < call.shared.node.first_audit_record(node_id, &segments)? {
         return Err(unknown("position", api::AUDIT_RECORD_NOT_FOUND));
     }
     if !segments.held().contains(position) {
         return Err(unknown("position", api::AUDIT_COPY_INCOMPLETE));
     }
+    let root = checkpoint::root(&checkpoint).unwrap_or_default();
     let looked = read_proof(segments, position, move |segments| {
         let path = merkle::inclusion(position, size, |level, index| segments.tree.subtree(level, index))?;
         let record = segments.read(position, 0)?.into_iter().next().map(|(_, record)| record);
-        Ok((record.unwrap_or_default(), path))
+        let record = record.unwrap_or_default();
+        Ok(merkle::includes(&merkle::leaf(&record), position, size, &path, &root).then_some((record, path)))
     });
     let (found, path) = looked.await?;
     let record = record::decode(&found, node_id, position).map_err(|detail| {
@@ -129,20 +131,35 @@ async fn consistency(
     if earlier > size {
         return Err(unknown("earlier_size", api::AUDIT_SIZE_NOT_COVERED));
     }
+    let root = checkpoint::root(&checkpoint).unwrap_or_default();
     let path = read_proof(segments, earlier, move |segments| {
-        Ok(merkle::consistency(earlier, size, |level, index| segments.tree.subtree(level, index))?)
+        let path = merkle::consistency(earlier, size, |level, index| segments.tree.subtree(level, index))?;
+        let before = segments.tree.frontier(earlier)?.root();
+        Ok(merkle::is_consistent(earlier, &before, size, &root, &path).then_some(path))
     });
     let path = merkle::to_bytes(&path.await?);
     Ok(ProveConsistencyResponse { path, checkpoint: Some(checkpoint) })
 }
 
 /// Reads a proof about the records from a position on. It may need the hashes of records that this node lacks.
+///
+/// `read` returns `None` if the proof does not lead to the checkpoint. Such a proof is never sent, because it would look like tampering.
 async fn read_proof<T: Send + 'static>(
     segments: Arc<Segments>,
     from: u64,
-    read: impl FnOnce(&Segments) -> Result<T, AuditError> + Send + 'static,
+    read: impl Fn(&Segments) -> Result<Option<T>, AuditError> + Send + 'static,
 ) -> Result<T, Status> {
-    read_log_blocking(move || match read(&segments) {
+    let verified = move |segments: &Segments| {
+        if let Some(proof) = read(segments)? {
+            return Ok(proof);
+        }
+        for file in segments.files() {
+            segments.check_tail(file.first);
+        }
+        read(segments)?
+            .ok_or_else(|| AuditError::Closed("its records do not match their checkpoint".to_owned()))
+    };
+    read_log_blocking(move || match verified(&segments) {
         Err(_) if from < segments.first() => Ok(Err(unknown("earlier_size", api::AUDIT_RECORD_NOT_FOUND))),
         Err(_) if !segments.held().covers(from..segments.size()) => {
             Ok(Err(unknown("node_id", api::AUDIT_COPY_INCOMPLETE)))

@@ -18,9 +18,9 @@ use tonic::{Code, Status};
 use super::Archiving;
 use crate::raft::leader;
 use crate::raft::replica::{Replica, upgrade_after};
-use crate::tasks::audit_copies;
 use crate::tasks::audit_fetch::CHUNK_TIMEOUT;
 use crate::tasks::audit_listing::Listing;
+use crate::tasks::{audit_copies, audit_coverage};
 use dancu_store::backup::trail::{LogState, Logs, Manifest, TrailArchiver};
 use dancu_store::backup::{Archive, BackupError};
 
@@ -48,7 +48,12 @@ pub(super) async fn archive_periodically(replica: Weak<Replica>, every: Duration
             let (cluster_id, key) = (&archiving.owner.cluster_id, &archiving.owner.key);
             TrailArchiver::new(Archive::of(place, cluster_id, key), *key, archiving.keep_trail_ms)
         });
-        let outcome = round(&replica, archiving, archiver).await;
+        // A call to a peer has a timer of the main runtime, which ends first. Polling that timer afterward would panic.
+        let outcome = tokio::select! {
+            biased;
+            () = replica.stopping.cancelled() => return,
+            outcome = round(&replica, archiving, archiver) => outcome,
+        };
         pause =
             if matches!(outcome, Ok(false)) { Duration::ZERO } else { every.saturating_sub(begun.elapsed()) };
         match outcome {
@@ -135,6 +140,16 @@ impl<'a> Sources<'a> {
         if !logs.is_empty() {
             for (member, _) in leader::members(&self.replica.raft) {
                 logs.entry(member.node_id).or_default().is_member = true;
+            }
+        }
+        // Records that wait for `dancu audit fetch` are missing from this backup too.
+        for range in self.lists.iter().flat_map(|(_, listing)| &listing.0.missing) {
+            if let Some(log) =
+                logs.get_mut(&range.node_id).filter(|log| range.first < log.first.min(range.end))
+                && audit_coverage::gap(self.replica, range.node_id, range.first..range.end)
+                    .is_ok_and(|it| it.unavailable)
+            {
+                log.first = range.first;
             }
         }
         let state = &self.replica.state;

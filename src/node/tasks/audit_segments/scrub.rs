@@ -18,6 +18,9 @@ use crate::raft::timers;
 /// The shortest time from the start of a pass to that of the next one.
 const INTERVAL: Duration = Duration::from_mins(1);
 
+/// How often the files of the keys are compared with the keys in memory.
+const KEY_INTERVAL: Duration = Duration::from_secs(10);
+
 /// Each file counts as at least this large, because opening it also takes time.
 const MIN_FILE_BYTES: u64 = 64 << 10;
 
@@ -34,13 +37,15 @@ pub(super) struct Scrub {
     /// The files that remain in this pass, each with its log. The last one is next.
     files: Vec<(u64, File)>,
     next_pass: Instant,
+    next_keys: Instant,
     /// When the files so far will have been paid for.
     due: Instant,
 }
 
 impl Scrub {
     pub fn new(mb_per_second: u32) -> Self {
-        Self { mb_per_second, files: Vec::new(), next_pass: Instant::now(), due: Instant::now() }
+        let now = Instant::now();
+        Self { mb_per_second, files: Vec::new(), next_pass: now, next_keys: now, due: now }
     }
 }
 
@@ -48,6 +53,11 @@ impl Task {
     /// Reads as many files as the rate allows since the last call.
     pub(super) async fn scrub_some(&mut self, replica: &Replica, logs: &BTreeSet<u64>) -> Result<(), Error> {
         let now = Instant::now();
+        if now >= self.scrub.next_keys {
+            self.scrub.next_keys = now + KEY_INTERVAL;
+            let logs = logs.clone();
+            self.step(move |audit| logs.into_iter().try_for_each(|log| audit.restore_keys(log))).await?;
+        }
         if self.scrub.mb_per_second == 0 {
             return Ok(());
         }

@@ -19,7 +19,7 @@
 //! unacknowledged write on the disk without any trace in the file, so a log that is opened never appends to an existing
 //! encrypted file. It rolls over, or replaces the last segment if that has no records.
 
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -195,7 +195,11 @@ impl Disk {
     /// # Errors
     /// Disk failures. The caller must not retry, and must not write to this log again.
     pub fn append(&mut self, frames: &[u8]) -> Result<Duration, StorageError> {
-        if self.length > self.segment_bytes && self.frontier.size() > self.last.first {
+        // Somebody may have deleted the open file, for example with a log cleaner. It would still accept writes.
+        let metadata = self.file.raw().metadata().map_err(StorageError::io("look at", &self.last.path))?;
+        if metadata.nlink() == 0
+            || (self.length > self.segment_bytes && self.frontier.size() > self.last.first)
+        {
             self.roll()?;
         }
         let started = Instant::now();

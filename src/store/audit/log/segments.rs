@@ -31,7 +31,7 @@ use super::Owner;
 use super::frame::{Found, Frames};
 use super::tree::Tree;
 use crate::audit::error::AuditError;
-use crate::audit::merkle::Frontier;
+use crate::audit::merkle::{self, Frontier};
 use crate::audit::sealed::{Block, SealedSegments};
 use crate::storage::codec;
 use crate::storage::error::StorageError;
@@ -333,16 +333,36 @@ impl Segments {
         })
     }
 
-    /// Reads the file of the tail that starts at a position, and returns the size of its intact records. Blocks.
+    /// Reads the file of the tail that starts at a position, and corrects the stored hashes of its records, which have no checksum.
+    /// Returns the size of the intact records. Blocks.
     #[doc(hidden)]
     pub fn check_tail(&self, first: u64) -> u64 {
-        let mut bytes = 0;
-        if let Some((file, end)) = self.tail_file(first) {
-            // The log remembers a failure.
-            drop(self.visit_tail((&file, end), first, |_, record| {
-                bytes += record.len() as u64;
-                true
-            }));
+        let Some((file, end)) = self.tail_file(first).filter(|(file, _)| file.first == first) else {
+            return 0;
+        };
+        if first == self.tail_first() {
+            // Garbage in the freed part would be taken for hashes.
+            self.tree.release(first);
+        }
+        let before = file.head().ok().map(|head| head.before);
+        let (mut bytes, mut tree, mut hashes) = (0, before.clone().unwrap_or_default(), Vec::new());
+        // The log remembers a failure.
+        drop(self.visit_tail((&file, end), first, |_, record| {
+            bytes += record.len() as u64;
+            tree.push(merkle::leaf(record), |hash| hashes.extend_from_slice(hash));
+            true
+        }));
+        let next = self.files.read().iter().find(|next| next.first == end).cloned();
+        // Records that were altered together with their checksums must not determine the hashes.
+        let is_continued = next.is_none_or(|next| next.head().is_ok_and(|head| head.before == tree));
+        if let Some(before) = before.filter(|_| tree.size() == end && is_continued) {
+            match self.tree.correct(&before, &hashes) {
+                Ok(false) => {}
+                Ok(true) => {
+                    tracing::warn!(file = %file.path.display(), "corrected the stored hashes of audit records");
+                }
+                Err(error) => tracing::warn!(%error, "the stored hashes of audit records are wrong"),
+            }
         }
         bytes
     }

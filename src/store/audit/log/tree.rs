@@ -101,6 +101,17 @@ impl Tree {
         self.sync()
     }
 
+    /// Rewrites a frontier and the hashes that follow it, if the file has others. Returns true if it did.
+    pub(super) fn correct(&self, before: &Frontier, hashes: &[u8]) -> Result<bool, StorageError> {
+        let mut stored = vec![0; hashes.len()];
+        let is_read = self.file.read_exact_at(&mut stored, merkle::stored(before.size()) * HASH).is_ok();
+        if is_read && stored == hashes && self.frontier(before.size()).is_ok_and(|kept| kept == *before) {
+            return Ok(false);
+        }
+        self.write(before.size(), hashes)?;
+        self.begin_after(before).map(|()| true)
+    }
+
     /// Frees the hashes of the first `size` leaves, except for their frontier.
     pub(super) fn release(&self, size: u64) {
         let kept = merkle::peaks(size).map(|(level, index)| merkle::stored_at(level, index));

@@ -7,12 +7,14 @@
 //! key-<id, in hexadecimal>    [format u8][CRC-32][the id of the data key that was active at its creation, u64 BE][the key]
 //! ```
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use dancu_encryption::{File, Files, KEY_LEN, KeyId};
 use parking_lot::Mutex;
 use ring::rand::{SecureRandom, SystemRandom};
 
+use crate::audit::checkpoint::restore_key_file;
 use crate::storage::codec;
 use crate::storage::error::StorageError;
 use crate::storage::files::write_atomically;
@@ -36,6 +38,8 @@ pub(super) struct Keys {
     files: Files,
     /// The segment keys when they were last read.
     loaded: Mutex<Files>,
+    /// The plaintext of each file that has been read, by its name.
+    known: Mutex<BTreeMap<String, Vec<u8>>>,
 }
 
 struct Stored {
@@ -45,7 +49,7 @@ struct Stored {
 
 impl Keys {
     pub fn new(folder: &Path, files: &Files) -> Self {
-        Self { folder: folder.to_owned(), files: files.clone(), loaded: Mutex::default() }
+        Self { folder: folder.to_owned(), files: files.clone(), ..Self::default() }
     }
 
     /// Reads the keys. One that is damaged is left out, so its segments count as damaged, and are built again.
@@ -53,7 +57,10 @@ impl Keys {
         let read = |name: &str| {
             let (id, content) = (id_in(name)?, self.files.read(self.folder.join(name)).ok()?);
             let (made_under, key) = codec::unseal(name, &content).ok()?.split_first_chunk()?;
-            Some(Stored { key: (id, key.try_into().ok()?), made_under: KeyId::from_be_bytes(*made_under) })
+            let stored =
+                Stored { key: (id, key.try_into().ok()?), made_under: KeyId::from_be_bytes(*made_under) };
+            self.known.lock().insert(name.to_owned(), content);
+            Some(stored)
         };
         let mut all = Vec::new();
         for entry in std::fs::read_dir(&self.folder).map_err(StorageError::io("list", &self.folder))? {
@@ -61,6 +68,14 @@ impl Keys {
             all.extend(name.to_str().filter(|name| is_key_file(name)).and_then(read));
         }
         Ok(all)
+    }
+
+    /// Writes the files of the known keys again if they are missing or damaged.
+    pub fn restore(&self) -> Result<(), StorageError> {
+        let known = self.known.lock().clone();
+        known
+            .iter()
+            .try_for_each(|(name, content)| restore_key_file(&self.folder.join(name), content, &self.files))
     }
 
     /// Opens a segment for reading.
@@ -85,9 +100,11 @@ impl Keys {
         let filled = random.fill(&mut id).and_then(|()| random.fill(&mut key));
         filled.map_err(|_| StorageError::stopped("the system provides no random numbers"))?;
         let id = KeyId::from_be_bytes(id);
-        let path = self.folder.join(format!("{PREFIX}{id:016x}"));
-        let content = self.files.encode(&codec::seal(&[&active.to_be_bytes()[..], &key].concat()));
-        write_atomically(&path, &content.map_err(StorageError::io("encrypt", &path))?)?;
+        let (name, content) =
+            (format!("{PREFIX}{id:016x}"), codec::seal(&[&active.to_be_bytes()[..], &key].concat()));
+        let path = self.folder.join(&name);
+        write_atomically(&path, &self.files.encode(&content).map_err(StorageError::io("encrypt", &path))?)?;
+        self.known.lock().insert(name, content);
         Ok(Files::new((id, key), []))
     }
 }

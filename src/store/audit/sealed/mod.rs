@@ -119,6 +119,10 @@ impl SealedSegments {
         Keys::new(folder, files).for_writing()
     }
 
+    pub(super) fn restore_keys(&self) -> Result<(), StorageError> {
+        self.keys.restore()
+    }
+
     /// The records in the segments that are not known to be damaged.
     pub fn held(&self) -> Ranges {
         self.listed.read().held.clone()

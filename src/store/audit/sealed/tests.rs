@@ -298,3 +298,57 @@ fn broken_tail_is_replaced_without_the_sealed_segments() {
     audit.extend_copy(LOG, &log.excerpt(20, 60), 60, &[]).unwrap();
     assert_whole(&audit, &log, &files);
 }
+
+#[test]
+fn every_wrong_hash_in_the_tree_file_is_corrected() {
+    let (log, files) = (signed(30, 10), Files::default());
+    let data = unsealed(&log, &files);
+    let (audit, path) = (open(data.path(), &files), data.path().join("audit/2/tree"));
+    seal(&audit, &log, &[10]).unwrap();
+    let (copy, intact) = (audit.existing(LOG).unwrap(), fs::read(&path).unwrap());
+    for offset in (0..intact.len()).step_by(32) {
+        let mut flipped = intact.clone();
+        flipped[offset] ^= 1;
+        fs::write(&path, flipped).unwrap();
+        assert!(copy.files().iter().map(|file| copy.check_tail(file.first)).sum::<u64>() > 0);
+        assert!(fs::read(&path).unwrap() == intact, "{offset}");
+    }
+}
+
+#[test]
+fn running_node_writes_its_lost_keys_again() {
+    let (log, files) = (signed(60, 20), keys(1, &[]));
+    let data = unsealed(&log, &files);
+    let audit = open(data.path(), &files);
+    seal(&audit, &log, &[20]).unwrap();
+    for node_id in [1, LOG] {
+        let paths = fs::read_dir(audit.folder_of(node_id)).unwrap().map(|file| file.unwrap().path());
+        let key = paths
+            .into_iter()
+            .find(|it| it.file_name().unwrap().to_str().unwrap().starts_with("key"))
+            .unwrap();
+        let intact = files.read(&key).unwrap();
+        for lose in [fs::remove_file, |path| fs::write(path, "garbage")] {
+            lose(key.clone()).unwrap();
+            audit.restore_keys(node_id).unwrap();
+            assert_eq!(files.read(&key).unwrap(), intact);
+        }
+    }
+}
+
+#[test]
+fn records_do_not_go_into_a_deleted_file() {
+    for (files, earlier) in
+        [(Files::default(), 0), (Files::default(), 10), (keys(1, &[]), 0), (keys(1, &[]), 10)]
+    {
+        let (log, data) = (signed(20, 10), tempfile::tempdir().unwrap());
+        let audit = open(data.path(), &files);
+        audit.open_copy(LOG, &head(&log, 0)).unwrap();
+        audit.extend_copy(LOG, &log.excerpt(0, earlier), earlier, &[]).unwrap();
+        audit.existing(LOG).unwrap().files().iter().for_each(|file| fs::remove_file(&file.path).unwrap());
+        audit.extend_copy(LOG, &log.excerpt(earlier, 20), 20, &[]).unwrap();
+        drop(audit);
+        let read = open(data.path(), &files).existing(LOG).unwrap().read(earlier, usize::MAX).unwrap();
+        assert_eq!(read.len() as u64, 20 - earlier);
+    }
+}
