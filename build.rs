@@ -96,6 +96,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     config.boxed(".dancu.registry.v1.Rejection.localizable");
     // These are rare, and must not enlarge every context, command and reply.
     config.boxed(".dancu.registry.v1.RequestContext.proposal");
+    config.boxed(".dancu.store.v1.Command.part");
     for variant in ["submit_change_request", "decide_change_request", "seal_audit_segment"] {
         config.boxed(format!(".dancu.store.v1.Command.op.{variant}"));
     }

@@ -13,10 +13,9 @@ use super::retry::Kind;
 use super::session::{Session, SessionSpec};
 use super::{Client, ClientError};
 
-/// Timeout for the response to a chunk on a live connection. It is long because a node always responds within its own maximum
-/// deadline, if only with an error, and resending the whole window would add to the load that makes the node slow. Keepalive
-/// pings detect a dead node sooner.
-const CHUNK_TIMEOUT: Duration = Duration::from_secs(60);
+/// Timeout for the response to a chunk on a live connection. It is long because an import yields to other work and to thin
+/// links, and a node responds with an error if it makes no progress. Keepalive pings detect a dead node sooner.
+const CHUNK_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// A running import. Dropping it stops the import after the chunks already sent; running it again adds no person twice.
 #[derive(Debug)]

@@ -162,14 +162,23 @@ async fn cluster_overload_verifications() {
     overload("batch-verify", "--batch=64", "--clients=192").await;
 }
 
-/// An import applies backpressure instead of failing. When the leader accepts no more writes, chunks wait and take turns with the
-/// chunks of other imports.
+/// Imports wait instead of being rejected, and leave the leader's queue to single writes.
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_overload_imports_wait() {
     let cluster = Cluster::start_with(3, 0, |settings| settings.raft.write_queue_ms = 1).await;
-    let seen = bench(&cluster, &["import", "--batch=300", "--clients=8", "--seconds=3"]);
-    assert!(seen.errors.is_empty() && seen.per_second > 0.0, "{:?}", seen.errors);
-    let refused: f64 = (0..3).map(|i| cluster.metric(i, "overloaded_total")).sum();
-    println!("{:.0} people a second; chunks came too early {refused} times", seen.per_second);
-    assert!(refused > 0.0, "the leader took everything at once: nothing had to wait");
+    bench(&cluster, &["verify", "--seconds=0.1"]);
+    let (imports, clerk) = std::thread::scope(|scope| {
+        let clerk = scope.spawn(|| bench(&cluster, &["write", "--existing", "--clients=1", "--seconds=3"]));
+        (
+            bench(
+                &cluster,
+                &["import", "--batch=1000", "--clients=4", "--import-count=16000", "--timeout=60"],
+            ),
+            clerk.join().unwrap(),
+        )
+    });
+    for seen in [imports, clerk] {
+        assert!(seen.errors.is_empty() && seen.per_second > 0.0, "{:?}", seen.errors);
+    }
+    assert_eq!((0..3).map(|i| cluster.metric(i, "overloaded_total")).sum::<f64>(), 0.0);
 }

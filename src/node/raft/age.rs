@@ -28,12 +28,14 @@ pub struct ConfirmedRounds {
     /// The value of [`AppliedMark::unproven`] when the pending rounds compared this node's state with the voters'.
     unproven: Option<u64>,
     fresh_at: Option<Moment>,
+    last_success: Option<Moment>,
 }
 
 impl ConfirmedRounds {
     /// Adds a round that started at `started` and returned the read index `id`. It is ignored if a round that started later is
     /// already pending.
     pub fn record(&mut self, id: LogId, started: Moment, unproven: Option<u64>) {
+        self.last_success = self.last_success.max(Some(started));
         if self.unproven != unproven {
             self.pending.clear();
             self.unproven = unproven;
@@ -47,6 +49,11 @@ impl ConfirmedRounds {
         // The oldest rounds are applied first, so only the last one is ever dropped.
         self.pending.truncate(MAX_PENDING - 1);
         self.pending.push_back((id, started));
+    }
+
+    /// The start time of the newest round.
+    pub fn last_success(&self) -> Option<Moment> {
+        self.last_success
     }
 
     /// The start time of the newest round that the local state at `mark` includes. `applied` is the entry at that position, or a

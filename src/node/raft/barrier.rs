@@ -99,6 +99,11 @@ impl Barrier {
         self.age().unwrap_or_else(|| self.started.elapsed())
     }
 
+    /// For how long no round has succeeded, whether or not the local state has caught up with it.
+    pub fn cut_off_for(&self) -> Duration {
+        self.confirmed.lock().last_success().unwrap_or(self.started).elapsed()
+    }
+
     /// An upper bound on the age of the local state; `None` before the first round.
     pub fn age(&self) -> Option<Duration> {
         let mark = *self.state.watch().borrow();

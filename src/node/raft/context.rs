@@ -7,11 +7,14 @@ use dancu_runtime::metrics::Metrics;
 use tokio_util::sync::CancellationToken;
 
 use crate::raft::agreement::Agreement;
+use crate::raft::bulk::credit::Credit;
+use crate::raft::bulk::followers::Followers;
 use crate::raft::catching_up::CatchingUp;
 use crate::raft::fault::Fault;
 use crate::raft::history::ReceivedCommit;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::client::PeerCalls;
+use crate::raft::peer::compression::Compressor;
 use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::stall::Stalls;
 use crate::raft::types::Raft;
@@ -38,6 +41,11 @@ pub struct Parts {
     pub advertised: AdvertisedCommit,
     /// The lagging nodes that this node, as the leader, is bringing up to date.
     pub catching_up: CatchingUp,
+    /// How much bulk work may be in flight.
+    pub(super) credit: Credit,
+    /// How the other nodes keep up with this node, as the leader.
+    pub(super) followers: Followers,
+    pub(super) compressor: Compressor,
     /// Whether this node makes progress.
     pub stalls: Stalls,
     /// Canceled before Raft stops, so that callers stop waiting, because openraft reports abandoned calls as errors.

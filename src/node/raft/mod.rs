@@ -44,6 +44,7 @@
 //! | `contact` | how a node learns that it was removed |
 //! | `address_change` | changing the address of a member |
 //! | `proposer` | the leader's write queue, and computing the changes that each write makes |
+//! | `bulk` | making imports, streams and background tasks yield to interactive calls |
 //! | `clocks` | the timestamps of entries |
 //! | `timers` | heartbeats and elections, adapted to measured round-trip times |
 //! | `stall` | detecting a node that runs but makes no progress; replacing a stalled leader |
@@ -103,6 +104,7 @@ mod admin;
 mod age;
 mod agreement;
 mod barrier;
+mod bulk;
 mod catching_up;
 mod clocks;
 mod contact;
@@ -146,6 +148,7 @@ mod types;
 mod voter_change;
 
 pub use crate::tasks::{recovery, restoration};
+pub(crate) use bulk::Bulk;
 /// The types reachable from a [`Reading`]. Services read the state only through this module, which decides when a read is safe.
 pub use dancu_store::storage::state::{
     AppliedMark, AsOf, AsOfError, ChangeScan, FirstRevision, NameCursor, ReadError, Resolved, ScanLimit,

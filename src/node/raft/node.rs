@@ -367,10 +367,7 @@ impl Node {
     /// # Errors
     /// See [`Replica::write`].
     pub async fn write(&self, command: Command, deadline: Instant) -> Result<Reply, Error> {
-        let replica = self.replica()?;
-        // A write that has been sent keeps its deadline, because giving up would leave its outcome unknown.
-        self.quorum_deadline(replica, deadline)?;
-        replica.write(command, deadline).await
+        self.replica()?.write(command, deadline).await
     }
 
     /// All agencies, procedures and policies, as applied here.

@@ -23,7 +23,7 @@ use tokio::time::Instant;
 use crate::raft::error::Error;
 use crate::raft::node::Node;
 use crate::raft::read;
-use crate::raft::replica::Replica;
+use crate::raft::replica::{Replica, not_applied, timeout_error};
 
 /// The minimum grace period.
 const MIN_GRACE: Duration = Duration::from_secs(10);
@@ -35,8 +35,24 @@ const RETRY_TIME: Duration = Duration::from_secs(1);
 const FATAL_STALL: Duration = Duration::from_secs(20);
 
 /// The grace period without a leader.
-fn grace(config: &RaftConfig) -> Duration {
+pub(super) fn grace(config: &RaftConfig) -> Duration {
     MIN_GRACE.max(Duration::from_millis(config.election_timeout_max_ms) * 3)
+}
+
+impl Replica {
+    /// Checks that this node has reached a quorum recently enough to accept a write. Its state may be old, because a node that lags
+    /// can still forward.
+    ///
+    /// # Errors
+    /// From [`RETRY_TIME`] before the end of the grace period.
+    pub(super) fn reaches_a_leader(&self) -> Result<(), Error> {
+        if self.barrier.cut_off_for() + RETRY_TIME < self.grace {
+            return Ok(());
+        }
+        self.in_service()?;
+        let divergence = self.agreement.unresolved_divergence(&self.raft);
+        Err(divergence.map_or_else(|| timeout_error(None), |why| not_applied(&why)))
+    }
 }
 
 impl Node {
@@ -67,7 +83,7 @@ impl Node {
         }
     }
 
-    /// Until when a call that needs a quorum may wait for one. Late in the grace period, that is no later than [`RETRY_TIME`]
+    /// Until when a read that needs a quorum may wait for one. Late in the grace period, that is no later than [`RETRY_TIME`]
     /// before its end.
     ///
     /// # Errors

@@ -22,6 +22,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::raft::agreement::Agreement;
 use crate::raft::barrier::Barrier;
+use crate::raft::bulk::credit::Credit;
+use crate::raft::bulk::followers::Followers;
 use crate::raft::catching_up::CatchingUp;
 use crate::raft::contact::{self, Contact};
 use crate::raft::context::{Context, Parts};
@@ -34,6 +36,8 @@ use crate::raft::log_storage::LogStorage;
 use crate::raft::node::StartError;
 use crate::raft::peer::channel::Me;
 use crate::raft::peer::client::PeerCalls;
+use crate::raft::peer::compression::Compressor;
+use crate::raft::peer::forward::Class;
 use crate::raft::peer::network::NetworkFactory;
 use crate::raft::peer::progress::Receiving;
 use crate::raft::peer_incarnations::PeerIncarnations;
@@ -45,7 +49,7 @@ use crate::raft::state_machine::StateMachine;
 use crate::raft::timers::Timers;
 use crate::raft::trust::Trust;
 use crate::raft::types::Raft;
-use crate::raft::{age, identify, leader, status, stores, trimming, voter_change};
+use crate::raft::{age, identify, leader, readiness, status, stores, trimming, voter_change};
 use crate::tasks::archiving::{self, Archiving};
 use crate::tasks::audit_backlog::Backlogs;
 use crate::tasks::audit_fetch::Transfers;
@@ -71,7 +75,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(50);
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The retry delay that an overloaded node returns.
-const RETRY_AFTER: Duration = Duration::from_millis(100);
+pub(super) const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// Locks that serialize operations which must not run concurrently.
 #[derive(Default)]
@@ -93,6 +97,8 @@ pub struct Replica {
     context: Context,
     /// The read barrier.
     pub barrier: Barrier,
+    /// For how long this node stays ready without a quorum.
+    pub(super) grace: Duration,
     /// The audit log; `None` when auditing is off.
     pub audit: Option<Arc<Audit>>,
     /// The transfers of other nodes' audit logs to this node.
@@ -160,10 +166,8 @@ impl Replica {
         let lineage = Arc::new(lineage::read(&config.data_dir)?);
         let signer = stores::signer(&identity, &lineage);
         let audit = stores::open_audit(config, &signer, &metrics, state.files()).await?;
-        let receipts = match audit {
-            Some(_) => receipts::open(config, &signer, state.files()).await,
-            None => None,
-        };
+        let receipts =
+            if audit.is_some() { receipts::open(config, &signer, state.files()).await } else { None };
         let me = Me { lineage, acquaintances: Some(incarnations.clone()), ..Me::new(identity.clone(), tls) };
         let fault = Fault::default();
         let parts = Parts {
@@ -176,6 +180,9 @@ impl Replica {
             heard: ReceivedCommit::default(),
             advertised: AdvertisedCommit::default(),
             catching_up: CatchingUp::default(),
+            credit: Credit::default(),
+            followers: Followers::new(config.raft.min_bulk_kb_per_second << 10),
+            compressor: Compressor::default(),
             stalls: Stalls::default(),
             stopping: CancellationToken::new(),
             metrics,
@@ -189,6 +196,7 @@ impl Replica {
             member,
             timers: Timers::start(&context, &config.raft),
             barrier: Barrier::start(context.clone()),
+            grace: readiness::grace(&config.raft),
             audit,
             transfers: Transfers::default(),
             backlogs: Backlogs::default(),
@@ -313,7 +321,7 @@ impl Replica {
     /// table then returns its reply to the next attempt.
     ///
     /// # Errors
-    /// [`Error::NoQuorum`] if the deadline passes; the message says whether the write may still take effect.
+    /// [`Error::NoQuorum`] if the deadline passes, or at once if this node has long been cut off; the message says whether the write may still take effect.
     /// [`Error::ClusterState`] while the cluster has a node of an earlier version that does not support such a write.
     pub async fn write(&self, command: Command, deadline: Instant) -> Result<Reply, Error> {
         self.submit(&mut command.into(), deadline).await
@@ -325,6 +333,7 @@ impl Replica {
         if !matches!(command.command().op, Some(Op::AuditCheckpoint(_))) {
             self.check_not_draining()?;
         }
+        self.reaches_a_leader()?;
         self.level_allows(command.command(), deadline).await?;
         let (mut unknown, mut divergence) = (None, None);
         loop {
@@ -348,9 +357,11 @@ impl Replica {
                 Err(ProposeError::InDoubt(why)) => divergence = Some(why),
                 Err(ProposeError::NotLeader(_) | ProposeError::Overloaded | ProposeError::TooNew) => {}
             }
-            if Instant::now() + RETRY_DELAY >= deadline {
+            // A write that has been sent keeps its deadline, because giving up would leave its outcome unknown.
+            let is_hopeless = unknown.is_none() && self.reaches_a_leader().is_err();
+            if is_hopeless || Instant::now() + RETRY_DELAY >= deadline {
                 return Err(match (unknown, divergence) {
-                    (None, Some(why)) => Error::NoQuorum(format!("{why}. Nothing of this write was applied")),
+                    (None, Some(why)) => not_applied(&why),
                     (unknown, divergence) => timeout_error(divergence.or(unknown)),
                 });
             }
@@ -368,7 +379,8 @@ impl Replica {
         deadline: Instant,
     ) -> Result<Reply, ProposeError> {
         let left = || deadline.saturating_duration_since(Instant::now());
-        match self.calls.forward_encoded(leader, command.encoded().clone(), left()).await {
+        let class = if command.credit.is_some() { Class::Bulk } else { Class::Interactive };
+        match self.calls.forward_encoded(leader, class, command.encoded().clone(), left()).await {
             Err(ProposeError::TooNew) if command.command().sender.is_some() => {
                 let without = Command { sender: None, ..command.command().clone() };
                 self.calls.forward(leader, &without, left()).await
@@ -452,7 +464,12 @@ fn too_new() -> Error {
     )
 }
 
-fn timeout_error(unknown: Option<String>) -> Error {
+pub(super) fn not_applied(why: &str) -> Error {
+    Error::NoQuorum(format!("{why}. Nothing of this write was applied"))
+}
+
+/// The error of a write that was given up. `unknown` says why it may still take effect, if it may.
+pub(super) fn timeout_error(unknown: Option<String>) -> Error {
     Error::NoQuorum(match unknown {
         Some(why) => {
             format!(

@@ -8,6 +8,8 @@
 //! What sheds a call is the time that it has waited, for a CPU or for its turn. As in CoDel (RFC 8289), a long wait means overload
 //! only if no call has had a short one for a whole interval. `limits.max_lag_ms` is both the target and the interval.
 //!
+//! The reads of streams wait for permits instead of being shed. They have their own, so they never take those of single calls.
+//!
 //! Writes also pass the leader's queue (`raft::proposer`), which alone sees the writes of all nodes.
 
 use std::num::NonZero;
@@ -60,6 +62,10 @@ pub(super) struct Admission {
     max_in_flight: usize,
     in_flight: Arc<Semaphore>,
     agencies: AgencyLimits,
+    /// The same limits again, for the reads of streams.
+    streamed: (Arc<Semaphore>, AgencyLimits),
+    /// The ticket that all streamed writes share.
+    bulk: Arc<Ticket>,
     singles: Mutex<CoDel>,
     batches: Mutex<CoDel>,
     /// Held by the first batch in the queue. Tokio's mutex is fair.
@@ -69,9 +75,12 @@ pub(super) struct Admission {
     capacity: usize,
 }
 
+/// The node's permit, and the agency's if the caller is one.
+type Permits = (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>);
+
 /// What an admitted call holds until it ends.
 pub(super) struct Ticket {
-    _permits: (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>),
+    _permits: Option<Permits>,
     pub reservation: Option<Reservation>,
     /// How long the call waited in the queue, which counts toward its deadline.
     pub queued: Duration,
@@ -86,6 +95,11 @@ impl Admission {
             max_in_flight: limits.max_requests_in_flight,
             in_flight: Arc::new(Semaphore::new(limits.max_requests_in_flight)),
             agencies: AgencyLimits::new(limits.max_requests_of_an_agency),
+            streamed: (
+                Arc::new(Semaphore::new(limits.max_requests_in_flight)),
+                AgencyLimits::new(limits.max_requests_of_an_agency),
+            ),
+            bulk: Arc::new(Ticket::new(None)),
             singles: Mutex::new(codel),
             batches: Mutex::new(codel),
             turn: tokio::sync::Mutex::default(),
@@ -96,7 +110,8 @@ impl Admission {
 
     /// Whether any admitted request is in flight.
     pub fn is_serving(&self) -> bool {
-        self.in_flight.available_permits() < self.max_in_flight
+        let is_used = |permits: &Semaphore| permits.available_permits() < self.max_in_flight;
+        is_used(&self.in_flight) || is_used(&self.streamed.0) || Arc::strong_count(&self.bulk) > 1
     }
 
     /// Admits a unary call whose headers arrived at the given time. Afterwards `body` has the whole message.
@@ -123,7 +138,7 @@ impl Admission {
         }
         let bytes = request_body::receive(body, self.max_message_bytes).await?;
         let permits = self.in_flight.clone().try_acquire_owned().ok().zip(self.agencies.try_acquire(caller));
-        let mut ticket = Ticket::new(permits.ok_or_else(|| self.refusal())?);
+        let mut ticket = Ticket::new(Some(permits.ok_or_else(|| self.refusal())?));
         if lane == Lane::Batch {
             let received = Instant::now();
             // The sender's time is not waiting time. Boxed, so that other calls reserve no memory for the queue.
@@ -150,16 +165,38 @@ impl Admission {
         Ok(reservation)
     }
 
-    /// Admits one message of a stream. Waits for permits, which applies backpressure instead of failing the stream.
+    /// Sheds a batch that has waited for other nodes, if too many have taken back their capacity at once during an overload. Otherwise a
+    /// node whose peers respond slowly, because they are overloaded too, would build up a queue behind its admission control.
+    ///
+    /// # Errors
+    /// `OVERLOADED` with a retry delay.
+    pub fn readmit(&self, reservation: &Reservation) -> Result<(), Status> {
+        // New batches fill at most the capacity, so the rest are ready to run.
+        let is_overdrawn = self.reserved.borrow().saturating_sub(reservation.weight) > self.capacity * 3 / 2;
+        if is_overdrawn && self.is_crowded() && self.batches.lock().is_shedding(Instant::now()) {
+            reservation.hold(false);
+            return Err(self.refusal());
+        }
+        Ok(())
+    }
+
+    /// Admits one read of a stream. Waits for permits, which applies backpressure instead of failing the stream.
     ///
     /// # Errors
     /// `OVERLOADED` if there are none within `max_wait`.
     pub async fn admit_part(&self, caller: &Caller, max_wait: Duration) -> Result<Ticket, Status> {
         let permits = async {
-            let share = self.agencies.wait(caller).await;
-            Some((self.in_flight.clone().acquire_owned().await.ok()?, share))
+            let (of_node, agencies) = &self.streamed;
+            let share = agencies.wait(caller).await;
+            Some((of_node.clone().acquire_owned().await.ok()?, share))
         };
-        timeout(max_wait, permits).await.ok().flatten().map(Ticket::new).ok_or_else(|| self.refusal())
+        let permits = timeout(max_wait, permits).await.ok().flatten().ok_or_else(|| self.refusal())?;
+        Ok(Ticket::new(Some(permits)))
+    }
+
+    /// Counts a streamed write as in flight.
+    pub fn admit_bulk(&self) -> Arc<Ticket> {
+        self.bulk.clone()
     }
 
     fn is_crowded(&self) -> bool {
@@ -173,7 +210,7 @@ impl Admission {
 }
 
 impl Ticket {
-    fn new(permits: (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>)) -> Self {
+    fn new(permits: Option<Permits>) -> Self {
         Self { _permits: permits, reservation: None, queued: Duration::ZERO }
     }
 }

@@ -102,7 +102,7 @@ impl Shared {
         received.map_err(|broken| status::of_stream(broken, self.limits.max_message_bytes))
     }
 
-    /// Admits one message of an open stream. Waits for capacity, which applies backpressure instead of failing the stream.
+    /// Admits one read of an open stream. Waits for capacity, which applies backpressure instead of failing the stream.
     ///
     /// # Errors
     /// `OVERLOADED` when there is no capacity within the default deadline, `AGENCY_MISMATCH` if a gateway has lost its permission.
@@ -112,32 +112,30 @@ impl Shared {
         method: &'static str,
     ) -> Result<Call, Status> {
         let timeout = Duration::from_millis(self.limits.default_deadline_ms);
-        let info = self.admit_message(connection, method, timeout).await?;
+        self.check_stream(&connection)?;
+        let ticket = Some(Arc::new(self.admission.admit_part(&connection.caller, timeout).await?));
         // The deadline starts after the wait.
-        Ok(self.call(info, Instant::now() + timeout))
+        Ok(self.call(RequestInfo { connection, method, correlated: true, ticket }, Instant::now() + timeout))
     }
 
-    /// Like [`Shared::admit_part`], for a message with its own deadline, which includes the wait.
-    pub(super) async fn admit_part_until(
+    /// Admits one write or chunk of an open stream. It needs no permit, because it waits for credit later (see `raft::bulk`).
+    ///
+    /// # Errors
+    /// `AGENCY_MISMATCH` if a gateway has lost its permission.
+    pub(super) fn admit_bulk(
         self: &Arc<Self>,
         connection: Arc<ConnectionContext>,
         method: &'static str,
         deadline: Instant,
     ) -> Result<Call, Status> {
-        let max_wait = deadline.saturating_duration_since(Instant::now());
-        Ok(self.call(self.admit_message(connection, method, max_wait).await?, deadline))
+        self.check_stream(&connection)?;
+        let ticket = Some(self.admission.admit_bulk());
+        Ok(self.call(RequestInfo { connection, method, correlated: true, ticket }, deadline))
     }
 
-    async fn admit_message(
-        &self,
-        connection: Arc<ConnectionContext>,
-        method: &'static str,
-        max_wait: Duration,
-    ) -> Result<RequestInfo, Status> {
+    fn check_stream(&self, connection: &ConnectionContext) -> Result<(), Status> {
         trace::set_ids(&connection.stream_ids);
-        super::gateway::check(&self.node, &connection)?;
-        let ticket = Some(Arc::new(self.admission.admit_part(&connection.caller, max_wait).await?));
-        Ok(RequestInfo { connection, method, correlated: true, ticket })
+        super::gateway::check(&self.node, connection)
     }
 }
 
@@ -202,6 +200,11 @@ impl Call {
             Some(reservation) => Box::pin(reservation.lend_during(read())).await?,
             None => read().await?,
         })
+    }
+
+    /// See [`Admission::readmit`](super::admission::Admission::readmit).
+    pub(super) fn readmit(&self) -> Result<(), Status> {
+        self.reservation().map_or(Ok(()), |reservation| self.shared.admission.readmit(reservation))
     }
 
     fn reservation(&self) -> Option<&Reservation> {

@@ -261,6 +261,7 @@ impl Lookup {
             self.call.reading(ReadMode::Linearizable).await?;
         }
         let reading = self.call.reading(mode).await?;
+        self.call.readmit()?;
         let view =
             LicensedView::of(reading, self.access_record.clone(), asker, self.shared.uncounted.clone())?;
         self.daily_limits.get_or_init(|| view.licence().daily_limits().to_vec());

@@ -127,8 +127,6 @@ pub(crate) struct Shared {
     counting: Arc<endpoints::statistics::Counting>,
     /// One permit per running batch of lookups.
     batches: Arc<Semaphore>,
-    /// One permit per import chunk in progress.
-    imports: Arc<Semaphore>,
     /// Change feed state: the streams open at this node, the per-agency limit on streams, and the scheduling of their reads.
     followers: endpoints::feed::Followers,
     feed_streams: AgencyLimits,
@@ -256,7 +254,6 @@ impl Shared {
             // One per CPU. More threads would take CPU time from the tasks that read requests, and the delay of those requests
             // would go unnoticed.
             batches: Arc::new(Semaphore::new(available_parallelism().map_or(1, NonZero::get))),
-            imports: Arc::new(Semaphore::new(endpoints::registry::CHUNKS)),
             followers: endpoints::feed::Followers::default(),
             feed_streams: AgencyLimits::new(endpoints::feed::STREAMS),
             feed_turns: endpoints::feed::Turns::default(),

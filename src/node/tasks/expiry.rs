@@ -50,7 +50,7 @@ pub(crate) async fn search(replica: &Replica, closed_days: u64) -> Option<()> {
         (due, next) =
             found.inspect_err(|error| tracing::warn!(%error, "searching for expired rows failed")).ok()?;
         if !due.keys.is_empty() {
-            replica.proposer.propose_own(Op::ExpireRows(due)).await.ok()?;
+            replica.propose_background(Op::ExpireRows(due)).await.ok()?;
         }
     }
     Some(())

@@ -12,8 +12,6 @@ use dancu_runtime::machine;
 
 use crate::raft::replica::{Replica, upgrade_after};
 
-/// Pause between two steps, which leaves the log to other writes.
-const PAUSE: Duration = Duration::from_millis(10);
 /// Interval between checks on a node that has nothing to do now.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -36,11 +34,11 @@ async fn build(replica: Weak<Replica>) {
             Ok(Ok(true)) | Err(_) => return,
             Ok(Err(error)) => return replica.fault.declare(format!("a read of its state failed: {error}")),
         }
-        match replica.proposer.propose_own(Op::IndexResidents(Blank {})).await {
+        match replica.propose_background(Op::IndexResidents(Blank {})).await {
             Ok(reply) if reply.reply == Some(dancu_proto::store::reply::Reply::ResidentsIndexed(true)) => {
                 return tracing::info!("built the index of residents");
             }
-            Ok(_) => pause = PAUSE,
+            Ok(_) => pause = Duration::ZERO,
             Err(error) => {
                 tracing::debug!(?error, "a step of the index of residents failed; it will be retried");
             }

@@ -26,9 +26,6 @@ use crate::raft::replica::{Replica, upgrade_after};
 /// Maximum number of versions that one log entry deletes.
 const STEP: u32 = 128;
 
-/// Pause between two steps, which leaves the disk and the log to other work.
-const PAUSE: Duration = Duration::from_millis(50);
-
 /// The shortest and the longest interval between checks.
 const POLL_INTERVAL: (Duration, Duration) = (Duration::from_millis(100), Duration::from_mins(1));
 
@@ -52,7 +49,7 @@ async fn enforce_retention(replica: Weak<Replica>, retention_ms: u64) {
                 .map(|period| (period, Instant::now()));
         }
         pause = match agreed {
-            Some((period, _)) if step(&replica, period).await => PAUSE,
+            Some((period, _)) if step(&replica, period).await => Duration::ZERO,
             _ => {
                 agreed = None;
                 look
@@ -100,7 +97,7 @@ async fn step(replica: &Replica, retention_ms: u64) -> bool {
         max_versions: STEP,
         write_log_start: None,
     });
-    match replica.proposer.propose_own(op).await.map(|reply| reply.reply) {
+    match replica.propose_background(op).await.map(|reply| reply.reply) {
         Ok(Some(reply::Reply::Compacted(versions))) => {
             tracing::debug!(versions, "compacted the history");
             versions == STEP

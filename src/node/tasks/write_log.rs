@@ -131,5 +131,5 @@ pub(crate) async fn retain(replica: &Replica, expired: u64) -> Result<bool, Erro
     }
     let op = Op::CompactHistory(CompactHistory { write_log_start, ..CompactHistory::default() });
     // After a failure, the next leader or the next call tries again.
-    Ok(replica.proposer.propose_own(op).await.is_ok())
+    Ok(replica.propose_background(op).await.is_ok())
 }

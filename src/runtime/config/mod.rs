@@ -210,7 +210,7 @@ sections! {
         /// How long the reply to a write is retained, in milliseconds. A retry with the same request id within this
         /// window gets the stored reply and is not applied again. Default: 3600000.
         request_window_ms: u64 = 3_600_000 => 60_000..=7 * 86_400_000,
-        /// Maximum number of writes queued on this node. Further writes are rejected with RESOURCE_EXHAUSTED.
+        /// Maximum number of interactive writes queued on this node. Further writes are rejected with RESOURCE_EXHAUSTED.
         /// Default: 4096.
         write_queue_commands: usize = 4096 => 1..=1 << 20,
         /// Maximum total size of the queued writes, in bytes. Default: 67108864.
@@ -218,6 +218,10 @@ sections! {
         /// Maximum estimated queuing delay for a new write, in milliseconds. Up to 256 writes may be queued regardless
         /// of the delay. Default: 100.
         write_queue_ms: u64 = 100 => 1..=3_600_000,
+        /// Imports, write streams and background tasks slow down for the slowest node, but not below this rate of
+        /// uncompressed log entries, in KiB per second. A node that cannot take this rate is left behind. The default suits
+        /// a link of 1 Mbit/s. Default: 96.
+        min_bulk_kb_per_second: u64 = 96 => 1..=1 << 30,
         /// After an upgrade, how long all nodes must have supported a higher cluster version before it is raised, in
         /// milliseconds. Until then, any node can be rolled back to its previous release. See `dancu cluster upgrade`.
         /// Default: 3600000.

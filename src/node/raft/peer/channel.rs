@@ -29,7 +29,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// partitioned peer could hold a stream open for many minutes.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(2);
 
-/// The keepalive timeout for a connection that carries snapshots. On a slow link, a ping is queued behind the data.
+/// The keepalive timeout for a connection that may fill its link. On a slow link, a ping is queued behind the data.
 pub const BULK_KEEP_ALIVE: Duration = Duration::from_secs(20);
 
 /// Bytes of entries in flight on one append stream before HTTP/2 flow control stops the sender.

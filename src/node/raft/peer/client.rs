@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use dancu_proto::cluster::{Member, NodeStatus};
+use dancu_proto::cluster::{Member, NodeRole, NodeStatus};
 use dancu_proto::peer::{
     AdminRequest, AdminResponse, AdoptRequest, AdoptResponse, AnnounceRequest, AnnounceResponse,
     ConfirmRequest, ConfirmResponse, DrainRequest, DrainResponse, FenceRequest, FenceResponse,
@@ -19,6 +19,7 @@ use dancu_proto::store::{AuditExcerpt, Command, Reply, Sender};
 use parking_lot::Mutex;
 use prost::Message;
 use tokio::time::Instant;
+use tonic::codec::CompressionEncoding;
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status};
 
@@ -28,7 +29,7 @@ use crate::raft::levels::Offers;
 use crate::raft::peer::auth;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, Me, To};
 use crate::raft::peer::chunk_size::ChunkSize;
-use crate::raft::peer::forward::Forwarder;
+use crate::raft::peer::forward::{Class, Forwarder};
 pub use crate::raft::peer::forward::{LEADER_HINT, refusal};
 use crate::raft::peer::persistent_stream::PersistentStream;
 use crate::raft::peer::round_trip::RoundTrips;
@@ -68,8 +69,9 @@ struct Peer {
     urgent: Client,
     confirm: Vec<PersistentStream<ConfirmRequest, ConfirmResponse>>,
     round_trips: RoundTrips,
-    /// Only for audit records, which may fill a slow link.
+    /// Only for audit records and bulk writes, which may fill a slow link.
     bulk: Client,
+    bulk_forwarder: Option<Arc<Forwarder>>,
     chunk_size: ChunkSize,
 }
 
@@ -126,6 +128,10 @@ impl PeerCalls {
             Entry::Vacant(free) => {
                 let to = To::member(member.node_id, member);
                 let connect = |within| channel::client(&self.me, to, within).map_err(|e| bad_address(&e));
+                let mut bulk = connect(BULK_KEEP_ALIVE)?;
+                if member.role() == NodeRole::Provincial {
+                    bulk = bulk.accept_compressed(CompressionEncoding::Gzip);
+                }
                 free.insert(Peer {
                     client: connect(KEEP_ALIVE)?,
                     forwarder: None,
@@ -133,7 +139,8 @@ impl PeerCalls {
                     urgent: connect(KEEP_ALIVE)?,
                     confirm: Vec::new(),
                     round_trips: RoundTrips::default(),
-                    bulk: connect(BULK_KEEP_ALIVE)?,
+                    bulk,
+                    bulk_forwarder: None,
                     chunk_size: ChunkSize::default(),
                 })
             }
@@ -234,17 +241,21 @@ impl PeerCalls {
         command: &Command,
         timeout: Duration,
     ) -> Result<Reply, ProposeError> {
-        self.forward_encoded(leader, command.encode_to_vec().into(), timeout).await
+        self.forward_encoded(leader, Class::Interactive, command.encode_to_vec().into(), timeout).await
     }
 
     /// Like [`PeerCalls::forward`], for an encoded command.
     pub(in crate::raft) async fn forward_encoded(
         &self,
         leader: &Member,
+        class: Class,
         command: Bytes,
         timeout: Duration,
     ) -> Result<Reply, ProposeError> {
-        let forwarder = self.with(leader, |peer| Forwarder::current(&mut peer.forwarder, &peer.client));
+        let forwarder = self.with(leader, |peer| match class {
+            Class::Interactive => Forwarder::current(&mut peer.forwarder, &peer.client, class),
+            Class::Bulk => Forwarder::current(&mut peer.bulk_forwarder, &peer.bulk, class),
+        });
         forwarder
             .map_err(|status| ProposeError::Unknown(status.message().to_owned()))?
             .forward(command, timeout)

@@ -25,14 +25,39 @@ pub const LEADER_HINT: &str = "dancu-leader";
 /// from the transport, in which case the outcome of the write is unknown.
 const REFUSED: &str = "dancu-refused";
 
+/// The metadata key that marks the commands of a call or a stream as bulk work. Release 0.5.0 ignores it.
+const BULK: &str = "dancu-bulk";
+
 /// A larger command gets a call of its own. Batching would save little, and on a slow link it would hold up the commands behind it.
 const MAX_STREAMED_BYTES: usize = 16 << 10;
 
 /// A leader without the stream may have been upgraded after this time.
 const ASK_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
+/// The two classes of writes, each with its own connection. See `raft::bulk`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::raft) enum Class {
+    Interactive,
+    Bulk,
+}
+
+impl Class {
+    pub(super) fn of<T>(request: &Request<T>) -> Self {
+        if request.metadata().contains_key(BULK) { Self::Bulk } else { Self::Interactive }
+    }
+
+    fn request<T>(self, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        if self == Self::Bulk {
+            request.metadata_mut().insert(BULK, 1.into());
+        }
+        request
+    }
+}
+
 /// The stream to one leader.
 pub(super) struct Forwarder {
+    class: Class,
     client: Client,
     stream: Multiplexer<ForwardedCommand, Option<Answer>>,
     opened: Instant,
@@ -40,27 +65,27 @@ pub(super) struct Forwarder {
 
 impl Forwarder {
     /// Returns the forwarder in `kept`, which is replaced if its stream has ended.
-    pub fn current(kept: &mut Option<Arc<Self>>, client: &Client) -> Arc<Self> {
+    pub fn current(kept: &mut Option<Arc<Self>>, client: &Client, class: Class) -> Arc<Self> {
         let is_usable = |it: &Arc<Self>| {
             it.stream
                 .broken()
                 .is_none_or(|broken| is_unsupported(&broken) && it.opened.elapsed() < ASK_AGAIN_AFTER)
         };
         kept.take_if(|it| !is_usable(it));
-        kept.get_or_insert_with(|| Arc::new(Self::open(client.clone()))).clone()
+        kept.get_or_insert_with(|| Arc::new(Self::open(client.clone(), class))).clone()
     }
 
-    fn open(client: Client) -> Self {
+    fn open(client: Client, class: Class) -> Self {
         let message = |commands: Vec<(u64, ForwardedCommand)>| {
             let numbered = commands.into_iter().map(|(sequence, it)| ForwardedCommand { sequence, ..it });
             ForwardStreamRequest { commands: numbered.collect() }
         };
         let mut stub = client.clone();
         let stream = Multiplexer::open(move |outgoing| async move {
-            let responses = stub.forward_stream(outgoing.map(message)).await?.into_inner();
+            let responses = stub.forward_stream(class.request(outgoing.map(message))).await?.into_inner();
             Ok(responses.map_ok(|it| it.results.into_iter().map(|it| (it.sequence, it.result)).collect()))
         });
-        Self { client, stream, opened: Instant::now() }
+        Self { class, client, stream, opened: Instant::now() }
     }
 
     /// Forwards an encoded command. The caller enforces the timeout.
@@ -94,7 +119,7 @@ impl Forwarder {
     }
 
     async fn forward_alone(&self, command: Bytes, timeout: Duration) -> Result<Reply, ProposeError> {
-        let mut request = Request::new(ForwardRequest { command: Some(command) });
+        let mut request = self.class.request(ForwardRequest { command: Some(command) });
         request.set_timeout(timeout);
         trace::ids().write_to(request.metadata_mut().as_mut());
         let response = self.client.clone().forward(request).await.map_err(|status| refused(&status))?;

@@ -5,12 +5,12 @@
 //!
 //! - The **log channel** carries `Append`, a long-lived stream of entries from the leader. The receiver acknowledges the entries
 //!   in order, once they are on disk. The commit index travels with the entries (see `commit_piggyback`), or in the response to a
-//!   ReadIndex request.
+//!   ReadIndex request. Entries for provincial nodes are compressed (see `compression`).
 //! - The **urgent channel** carries heartbeats (`Append` requests without entries), `Vote`, `PreVote`, `TransferLeader` and
 //!   `Confirm`, which is described below. Between voters this channel is always open, because a candidate has no time to connect.
 //! - The **snapshot channel** carries `OfferSnapshot` and `SendSnapshot` from the leader. A transfer resumes after an
 //!   interruption.
-//! - The **bulk channel** carries audit records, in chunks that are sized to the link (see `chunk_size`).
+//! - The **bulk channel** carries audit records, in chunks that are sized to the link (see `chunk_size`), and forwarded bulk writes.
 //! - The **call channel** carries all other calls. For example, `Forward` and `Admin` pass writes and administrative requests to
 //!   the leader. `Adopt` assigns a cluster and an id to a new node, `NodeStatus` returns a node's status, and `Identify` checks
 //!   whether a node's data directory was cloned or rolled back.
@@ -37,7 +37,8 @@ pub mod channel;
 pub(crate) mod chunk_size;
 pub mod client;
 mod commit_piggyback;
-mod forward;
+pub(crate) mod compression;
+pub(super) mod forward;
 mod mark;
 pub mod network;
 mod persistent_stream;

@@ -16,7 +16,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use dancu_proto::cluster::Member;
+use bytes::Bytes;
+use dancu_domain::level::VERSION_6;
+use dancu_proto::cluster::{Member, NodeRole};
 use dancu_proto::peer;
 use dancu_runtime::background;
 use futures::{Stream, StreamExt};
@@ -61,11 +63,13 @@ pub struct NetworkFactory(pub Parts);
 impl NetworkFactory {
     fn network(&self, target: u64, node: &Member, appends: Appends) -> Network {
         let Self(parts) = self;
-        let client = channel::client(parts.calls.me(), To::member(target, node), KEEP_ALIVE)
+        let is_provincial = node.role() == NodeRole::Provincial;
+        let keep_alive = if is_provincial { BULK_KEEP_ALIVE } else { KEEP_ALIVE };
+        let client = channel::client(parts.calls.me(), To::member(target, node), keep_alive)
             .map_err(|e| e.to_string());
         let urgent = parts.calls.urgent(node).map_err(|status| status.message().to_owned());
         let check = ResponseCheck::new(target, node);
-        Network { target, client, urgent, appends, kept: None, check, parts: parts.clone() }
+        Network { target, is_provincial, client, urgent, appends, kept: None, check, parts: parts.clone() }
     }
 }
 
@@ -101,6 +105,7 @@ enum Appends {
 /// The connection to one node.
 pub struct Network {
     target: u64,
+    is_provincial: bool,
     /// A dedicated connection, for entries and snapshots.
     client: Result<Client, String>,
     /// The node's shared connection, for heartbeats and votes.
@@ -152,10 +157,21 @@ impl Network {
         let sent = Arc::new(AtomicU64::new(0));
         let unanswered = Arc::new(Mutex::new(VecDeque::new()));
         let (counted, queue, parts) = (sent.clone(), unanswered.clone(), self.parts.clone());
-        let requests = requests.map(move |request| {
+        let (stream, is_provincial) = (self.parts.followers.open(), self.is_provincial);
+        let sending = Arc::downgrade(&stream);
+        let requests = requests.then(move |request| {
             counted.fetch_add(1, Ordering::Relaxed);
             queue.lock().push_back(Sent::entries(&request));
-            marked_request(&request, &parts)
+            let request = marked_request(&request, &parts);
+            sending.upgrade().inspect(|it| it.sent(request.entries.iter().map(Bytes::len).sum()));
+            let compressor =
+                (is_provincial && parts.state.level() >= VERSION_6).then(|| parts.compressor.clone());
+            async move {
+                match compressor {
+                    Some(compressor) => compressor.compress(request).await,
+                    None => request,
+                }
+            }
         });
         let answers =
             limited(RESPONSE_TIMEOUT, &self.parts.stopping, answered(client.append(requests))).await?;
@@ -167,6 +183,9 @@ impl Network {
             check.append(&parts, sent, &answer)?;
             if let Ok(Some(id)) = &answer {
                 parts.incarnations.acknowledged(target, vote, convert::log_id(id));
+            }
+            if let Ok(matched) = &answer {
+                stream.acknowledged(matched.map_or(0, |id| id.index));
             }
             Ok(answer)
         });
@@ -180,7 +199,8 @@ impl Network {
         #[cfg(test)]
         let request = hooks::sending(request).await;
         let (sent, keep_from) = (Sent::heartbeat(&request), self.parts.catching_up.kept_from());
-        let request = peer::AppendRequest { keep_from, ..marked_request(&request, &self.parts) };
+        let max_part = self.parts.credit.part();
+        let request = peer::AppendRequest { keep_from, max_part, ..marked_request(&request, &self.parts) };
         let exchanged = match self.kept.take() {
             Some(stream) => stream.exchange(request).await,
             None => {
@@ -250,8 +270,7 @@ fn append_request(
         prev: request.prev_log_id.as_ref().map(convert::log_id),
         entries: entries.collect(),
         commit: request.leader_commit.as_ref().map(convert::log_id),
-        keep_from: None,
-        state: None,
+        ..peer::AppendRequest::default()
     }
 }
 

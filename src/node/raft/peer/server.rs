@@ -5,6 +5,7 @@ mod acknowledging;
 mod admission;
 mod backlog;
 mod forwarding;
+mod installing;
 mod reading;
 
 use parking_lot::Mutex;
@@ -20,6 +21,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use openraft::raft::{AppendError, AppendResult, TransferLeaderRequest};
 use prost::Message;
 use tokio_util::sync::CancellationToken;
+use tonic::codec::CompressionEncoding;
 use tonic::{Request, Response, Status, Streaming};
 
 use dancu_domain::level::{HIGHEST, LOWEST};
@@ -35,12 +37,13 @@ use dancu_proto::peer::{
     ReadAuditResponse, ReadIndexRequest, ReadIndexResponse, SendSnapshotResponse, SnapshotChunk,
     TransferLeaderResponse, VoteRequest, VoteResponse, append_response, snapshot_chunk,
 };
-use dancu_proto::store::{Sender, SnapshotManifest};
+use dancu_proto::store::Sender;
 use dancu_runtime::cork::Corked;
 use dancu_runtime::machine::Connection;
 
 use self::acknowledging::PendingAppends;
 use self::backlog::Backlog;
+use self::installing::{install, supported};
 use crate::raft::convert::{self, Malformed};
 use crate::raft::error::Error;
 #[cfg(test)]
@@ -49,13 +52,13 @@ use crate::raft::leader;
 use crate::raft::node::Node;
 use crate::raft::peer::append::{Reader, Refusals};
 use crate::raft::peer::channel::MAX_MESSAGE_BYTES;
+use crate::raft::peer::forward::Class;
 use crate::raft::peer::progress::Progress;
-use crate::raft::peer::{auth, snapshot};
+use crate::raft::peer::{auth, compression, snapshot};
 use crate::raft::replica::Replica;
 use crate::raft::trust::{self, Rpc, Rule, Standing};
-use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
+use crate::raft::types::{TypeConfig, Vote};
 use crate::tasks::{audit_copies, draining};
-use dancu_store::storage::error::StorageError;
 use dancu_store::storage::state::{Incoming, Snapshot};
 
 /// Bytes of entries in flight on one append stream.
@@ -84,6 +87,7 @@ pub async fn serve<I: Connection>(
         backlog: Arc::default(),
         end: end.clone(),
     })
+    .send_compressed(CompressionEncoding::Gzip)
     .max_decoding_message_size(MAX_MESSAGE_BYTES)
     .max_encoding_message_size(MAX_MESSAGE_BYTES);
     let served = tonic::transport::Server::builder()
@@ -203,6 +207,10 @@ impl Peer for PeerService {
                 if let Some(index) = request.keep_from {
                     receiver.catching_up.record_kept_by_leader(index);
                 }
+                if request.max_part > 0 {
+                    receiver.credit.limit_parts(request.max_part);
+                }
+                let request = compression::decompress(request)?;
                 let bytes = request.entries.iter().map(Bytes::len).sum();
                 backlog
                     .admit(bytes, receiver.log.committed().map(|id| id.index), receiver.state.watch())
@@ -390,8 +398,9 @@ impl Peer for PeerService {
         request: Request<Streaming<ForwardStreamRequest>>,
     ) -> Result<Response<Self::ForwardStreamStream>, Status> {
         let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::ForwardStream, &request).await?;
+        let class = Class::of(&request);
         let messages = request.into_inner().take_until(self.end.clone().cancelled_owned());
-        Ok(Response::new(forwarding::serve(replica, from, messages)))
+        Ok(Response::new(forwarding::serve(replica, (from, class), messages)))
     }
 
     async fn forward(&self, request: Request<ForwardRequest>) -> Result<Response<ForwardResponse>, Status> {
@@ -530,38 +539,6 @@ impl Peer for PeerService {
         let refused = replica.handle_fence(request.into_inner()).await?;
         Ok(Response::new(FenceResponse { refused }))
     }
-}
-
-/// Makes this node stop serving if it does not support the cluster version of a snapshot. A snapshot contains only committed
-/// entries, so the node could never continue.
-fn supported(replica: &Replica, manifest: &SnapshotManifest) -> Result<(), Status> {
-    let Some(applied) = &manifest.applied else { return Ok(()) };
-    let checked = StorageError::check_level("the snapshot of the leader", applied.level, &applied.raised_by);
-    checked.map_err(|error| {
-        replica.fault.declare(error.to_string());
-        Status::failed_precondition(error.to_string())
-    })
-}
-
-/// Checks a complete snapshot and makes it this node's state.
-async fn install(replica: &Replica, vote: Vote, received: Offered) -> Result<SendSnapshotResponse, Status> {
-    let snapshot = match received {
-        Offered::Arriving(mut incoming) => snapshot::blocking(move || incoming.finish()).await?,
-        Offered::Here(held) => held,
-    };
-    tracing::info!(snapshot = snapshot.manifest().id, "the snapshot is complete: installing it");
-    let meta = convert::snapshot_meta(snapshot.manifest()).map_err(|e| malformed(&e))?;
-    // openraft panics if a deposed leader sends a snapshot with entries of its successor.
-    if meta.last_log_id.is_some_and(|last| last.leader_id > vote.leader_id) {
-        return Err(Status::failed_precondition("the sender is no longer the leader"));
-    }
-    if !replica.agrees_with(&convert::vote(&vote), meta.last_log_id.as_ref().map(convert::log_id)) {
-        return Err(Status::unavailable("this node is out of service"));
-    }
-    let response =
-        replica.raft.install_full_snapshot(vote, RaftSnapshot { meta, snapshot }).await.map_err(fatal)?;
-    replica.agreement.installed();
-    Ok(SendSnapshotResponse { vote: Some(convert::vote(&response.vote)) })
 }
 
 /// Records a request on an open stream, and repeats the checks whose result may have changed since the stream was opened.

@@ -12,7 +12,8 @@
 //! without waiting for the response. A command is dropped if its caller disconnects before it is proposed.
 //!
 //! The queue is bounded by number of commands, by bytes and by waiting time. Under overload, accepted writes still get their
-//! replies quickly, and the rest are rejected immediately with a retry delay.
+//! replies quickly, and the rest are rejected immediately with a retry delay. Bulk work is bounded by its credit instead (see `bulk`),
+//! and has its own queue, which fills the room that the other commands leave in an entry.
 //!
 //! Step 2 requires at least the cluster version [`CHANGES`](dancu_domain::level::CHANGES), in which an entry carries the
 //! resulting rows (`store::Changes`). In a cluster with a lower version, an entry carries the commands themselves
@@ -55,7 +56,7 @@ const MAX_INLINE_BYTES: usize = 4 << 10;
 struct QueuedCommand {
     submission: Submission,
     reply: oneshot::Sender<Result<Reply, ProposeError>>,
-    /// The command's position in the queue and its share of `write_queue_bytes`; `None` for the cluster's internal commands.
+    /// The command's position in the queue and its share of `write_queue_bytes`; `None` for internal commands and bulk work.
     place: Option<(Ticket, OwnedSemaphorePermit)>,
     /// The stage of the call that waits for the reply.
     progress: Progress,
@@ -78,6 +79,7 @@ impl QueuedCommand {
 #[derive(Clone)]
 pub struct Proposer {
     queue: mpsc::Sender<QueuedCommand>,
+    bulk: mpsc::UnboundedSender<QueuedCommand>,
     room: Arc<Semaphore>,
     delay: Arc<QueueDelay>,
     max_wait: Duration,
@@ -89,6 +91,7 @@ impl Proposer {
     /// Starts the task that proposes; it ends when the last handle is dropped.
     pub fn start(context: &Context, config: RaftConfig, stopping: CancellationToken) -> Self {
         let (queue, waiting) = mpsc::channel(config.write_queue_commands);
+        let (bulk, waiting_bulk) = mpsc::unbounded_channel();
         let room = Arc::new(Semaphore::new(config.write_queue_bytes.min(Semaphore::MAX_PERMITS)));
         let delay = QueueDelay::new(MIN_QUEUE_WRITES);
         let max_wait = Duration::from_millis(config.write_queue_ms);
@@ -99,10 +102,10 @@ impl Proposer {
             stopping,
             delay: delay.clone(),
             config,
-            inbox: Inbox::new(waiting),
+            inbox: Inbox::new(waiting, waiting_bulk),
         };
         tokio::spawn(worker.run());
-        Self { queue, room, delay, max_wait, prefetcher, metrics: context.metrics.clone() }
+        Self { queue, bulk, room, delay, max_wait, prefetcher, metrics: context.metrics.clone() }
     }
 
     /// Proposes an internal command and waits for its reply. The command is accepted even if the queue is full. It has no request
@@ -140,11 +143,7 @@ impl Proposer {
     ) -> Result<Reply, ProposeError> {
         let (reply, answer) = oneshot::channel();
         let bytes = submission.encoded().len();
-        let share =
-            u32::try_from(bytes).ok().and_then(|bytes| self.room.clone().try_acquire_many_owned(bytes).ok());
-        let share = share.ok_or_else(|| self.overloaded())?;
-        let max_wait = if submission.may_shed { self.max_wait } else { Duration::MAX };
-        let ticket = self.delay.ticket(submission.writes, max_wait).ok_or_else(|| self.overloaded())?;
+        let place = if submission.credit.is_some() { None } else { Some(self.place(&submission)?) };
         if self.prefetcher.is_worthwhile() {
             let _stage = trace::enter(Stage::Disk);
             // Boxed, because it would otherwise enlarge the future of every write.
@@ -155,17 +154,29 @@ impl Proposer {
             prefetch.await.map_err(|_| self.overloaded())?;
         }
         let stage = trace::enter(Stage::Queue);
-        let waiting =
-            QueuedCommand { submission, reply, place: Some((ticket, share)), progress: stage.progress() };
-        self.queue.try_send(waiting).map_err(|refused| match refused {
-            mpsc::error::TrySendError::Full(_) => self.overloaded(),
-            mpsc::error::TrySendError::Closed(_) => stopping(),
-        })?;
+        let waiting = QueuedCommand { submission, reply, place, progress: stage.progress() };
+        if waiting.place.is_none() {
+            self.bulk.send(waiting).map_err(|_| stopping())?;
+        } else {
+            self.queue.try_send(waiting).map_err(|refused| match refused {
+                mpsc::error::TrySendError::Full(_) => self.overloaded(),
+                mpsc::error::TrySendError::Closed(_) => stopping(),
+            })?;
+        }
         self.metrics.write_queue_depth.set(self.depth());
         match tokio::time::timeout_at(deadline, answer).await {
             Ok(answer) => answer.unwrap_or_else(|_| Err(unanswered())),
             Err(_) => Err(ProposeError::Unknown("the write was not confirmed in time".to_owned())),
         }
+    }
+
+    /// Admits an interactive command to the queue.
+    fn place(&self, submission: &Submission) -> Result<(Ticket, OwnedSemaphorePermit), ProposeError> {
+        let bytes = u32::try_from(submission.encoded().len()).ok();
+        let share = bytes.and_then(|bytes| self.room.clone().try_acquire_many_owned(bytes).ok());
+        let max_wait = if submission.may_shed { self.max_wait } else { Duration::MAX };
+        let place = share.and_then(|share| Some((self.delay.ticket(submission.writes, max_wait)?, share)));
+        place.ok_or_else(|| self.overloaded())
     }
 
     fn overloaded(&self) -> ProposeError {

@@ -1,12 +1,19 @@
 //! A command on its way to the leader's decision. It is encoded once and never copied: the decision takes the decoded command,
 //! and everything else shares the bytes. A later use of the command, such as a retry, decodes it again.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use dancu_domain::command::entropy_bytes;
 use dancu_proto::store::Command;
 use dancu_proto::store::command::Op;
 use prost::Message;
 use tokio::sync::OwnedSemaphorePermit;
+
+use crate::raft::bulk::credit::Grant;
+
+/// What a write costs in addition to its bytes.
+const WRITE_WEIGHT: usize = 256;
 
 /// Enough for most encoded writes. Computing the exact length would traverse every record once more.
 const WRITE_BYTES: usize = 768;
@@ -23,6 +30,8 @@ pub struct Submission {
     pub(super) needs_own_entry: bool,
     /// The forwarding node's share of the queue, which is held as long as the command is queued.
     pub(in crate::raft) share: Option<OwnedSemaphorePermit>,
+    /// Present for bulk work.
+    pub(in crate::raft) credit: Option<Arc<Grant>>,
 }
 
 impl Submission {
@@ -44,6 +53,7 @@ impl Submission {
             needs_own_entry: matches!(command.op, Some(Op::CompactHistory(_)) | None),
             decoded: Some(command),
             share: None,
+            credit: None,
         }
     }
 
@@ -56,9 +66,19 @@ impl Submission {
         self.decoded.insert(command)
     }
 
+    /// The credit that the command needs as bulk work.
+    pub(in crate::raft) fn weight(&self) -> usize {
+        self.encoded.len() + self.writes * WRITE_WEIGHT
+    }
+
+    pub(in crate::raft) fn agency_id(&mut self) -> &str {
+        self.command().context.as_ref().map_or("", |context| &context.agency_id)
+    }
+
     /// The submission for one attempt, which gets the decoded command.
     pub(in crate::raft) fn for_attempt(&mut self) -> Self {
-        Self { encoded: self.encoded.clone(), decoded: self.decoded.take(), share: None, ..*self }
+        let (encoded, credit) = (self.encoded.clone(), self.credit.clone());
+        Self { encoded, decoded: self.decoded.take(), share: None, credit, ..*self }
     }
 
     /// The command and its encoding, with as many new random bytes as deciding it needs. This is the only source of randomness for
@@ -80,7 +100,7 @@ impl Submission {
         self.decoded = Some(Box::new(Command { entropy: Bytes::new(), ..command }));
     }
 
-    fn take_command(&mut self) -> Box<Command> {
+    pub(in crate::raft) fn take_command(&mut self) -> Box<Command> {
         let decode = || Command::decode(self.encoded.clone()).expect("these bytes are an encoded command");
         self.decoded.take().unwrap_or_else(|| Box::new(decode()))
     }

@@ -22,6 +22,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::decisions::{Decisions, Ready};
 use super::{QueuedCommand, unanswered};
+use crate::raft::bulk::followers::Followers;
 use crate::raft::context::Context;
 use crate::raft::convert;
 use crate::raft::error::ProposeError;
@@ -49,6 +50,7 @@ pub struct Worker {
 /// The commands to be proposed.
 pub struct Inbox {
     queue: mpsc::Receiver<QueuedCommand>,
+    bulk: mpsc::UnboundedReceiver<QueuedCommand>,
     /// Commands that did not fit into an entry; they come first.
     held: VecDeque<QueuedCommand>,
     /// Commands whose entry had no effect, to be decided again.
@@ -56,9 +58,9 @@ pub struct Inbox {
 }
 
 impl Inbox {
-    /// Wraps the receiving end of the write queue.
-    pub fn new(queue: mpsc::Receiver<QueuedCommand>) -> Self {
-        Self { queue, held: VecDeque::new(), again: mpsc::unbounded_channel() }
+    /// Wraps the receiving ends of the write queues.
+    pub fn new(queue: mpsc::Receiver<QueuedCommand>, bulk: mpsc::UnboundedReceiver<QueuedCommand>) -> Self {
+        Self { queue, bulk, held: VecDeque::new(), again: mpsc::unbounded_channel() }
     }
 
     /// The next command; `None` once the proposer is dropped.
@@ -70,12 +72,22 @@ impl Inbox {
             biased;
             Some(waiting) = self.again.1.recv() => Some(waiting),
             waiting = self.queue.recv() => waiting,
+            waiting = self.bulk.recv() => waiting,
         }
+    }
+
+    /// Takes back the commands for which an entry had no room.
+    fn put_back(&mut self, mut without_room: Vec<QueuedCommand>, commands: impl Iterator<Item = Command>) {
+        for (waiting, command) in without_room.iter_mut().zip(commands) {
+            waiting.submission.put_back(command);
+        }
+        advance(&without_room, Stage::Commit, Stage::Queue);
+        without_room.into_iter().rev().for_each(|it| self.held.push_front(it));
     }
 
     fn next_now(&mut self) -> Option<QueuedCommand> {
         let taken = self.held.pop_front().or_else(|| self.again.1.try_recv().ok());
-        taken.or_else(|| self.queue.try_recv().ok())
+        taken.or_else(|| self.queue.try_recv().ok()).or_else(|| self.bulk.try_recv().ok())
     }
 }
 
@@ -96,17 +108,29 @@ struct InFlightEntry {
     /// The leader's replies; `None` when each node decides the commands.
     replies: Option<Vec<Reply>>,
     is_over: Arc<AtomicBool>,
+    /// The entry's index and size, if the leader has decided it.
+    extent: Option<(u64, usize)>,
+    followers: Followers,
     delay: Arc<QueueDelay>,
     again: mpsc::UnboundedSender<QueuedCommand>,
 }
 
 impl InFlightEntry {
-    fn end(self, outcome: Result<Outcome, ProposeError>) {
+    async fn end(mut self, outcome: Result<Outcome, ProposeError>) {
         match outcome {
             Ok(Outcome { took_effect: true, replies }) => {
-                self.delay.done(self.waiting.iter().map(QueuedCommand::units).sum());
+                match self.waiting.iter().map(QueuedCommand::units).sum() {
+                    0 => {}
+                    units => self.delay.done(units),
+                }
+                let credits: Vec<_> =
+                    self.waiting.iter_mut().filter_map(|it| it.submission.credit.take()).collect();
                 let replies = self.replies.unwrap_or(replies);
                 self.waiting.into_iter().zip(replies).for_each(|(it, reply)| it.answer(Ok(reply)));
+                if let Some((index, bytes)) = self.extent.filter(|_| !credits.is_empty()) {
+                    self.followers.receive(index, bytes).await;
+                }
+                credits.into_iter().for_each(|credit| credit.succeed());
             }
             Ok(_) => {
                 self.is_over.store(true, Ordering::Release);
@@ -140,6 +164,10 @@ impl Worker {
     /// Collects queued commands up to the limits of one entry. Some commands need an entry of their own.
     fn gather(&mut self, first: QueuedCommand) -> Vec<QueuedCommand> {
         let (mut batch, mut bytes): (Vec<QueuedCommand>, _) = (Vec::new(), 0);
+        // So that interactive writes cannot starve bulk work completely.
+        if self.inbox.held.is_empty() {
+            self.inbox.held.extend(self.inbox.bulk.try_recv());
+        }
         let mut next = Some(first);
         while let Some(waiting) = next {
             if !waiting.reply.is_closed() {
@@ -174,31 +202,30 @@ impl Worker {
             advance(&waiting, Stage::Queue, Stage::Decide);
             let made = self.make(commands, encoded).await?;
             advance(&waiting, Stage::Decide, Stage::Commit);
+            let extent = match &made.proposal {
+                Proposal::Changes(changes) => made.id.map(|id| (id.index, changes.len())),
+                Proposal::Batch(_) => None,
+            };
             let writing = self.append(made.proposal, made.id.as_ref()).await?;
-            Ok((writing, made.decided, made.is_over))
+            Ok((writing, made.decided, made.is_over, extent))
         };
         let appended = tokio::select! {
             biased;
             () = stopping.cancelled() => Err(unanswered()),
             appended = appended => appended,
         };
-        let (writing, decided, is_over) = match appended {
+        let (writing, decided, is_over, extent) = match appended {
             Ok(appended) => appended,
             Err(error) => return waiting.into_iter().for_each(|it| it.answer(Err(error.clone()))),
         };
-        let mut known = None;
-        if let Some((replies, commands)) = decided {
-            let mut without_room = waiting.split_off(replies.len());
-            for (waiting, command) in without_room.iter_mut().zip(commands.into_iter().skip(replies.len())) {
-                waiting.submission.put_back(command);
-            }
-            advance(&without_room, Stage::Commit, Stage::Queue);
-            without_room.into_iter().rev().for_each(|it| self.inbox.held.push_front(it));
-            known = Some(replies);
-        }
+        let replies = decided.map(|(replies, commands)| {
+            self.inbox.put_back(waiting.split_off(replies.len()), commands.into_iter().skip(replies.len()));
+            replies
+        });
         self.context.metrics.observe_proposal(waiting.len());
         let (delay, again) = (self.delay.clone(), self.inbox.again.0.clone());
-        let under_way = InFlightEntry { waiting, replies: known, is_over, delay, again };
+        let followers = self.context.followers.clone();
+        let under_way = InFlightEntry { waiting, replies, is_over, extent, followers, delay, again };
         tokio::spawn(async move {
             let make_way = async move {
                 sleep(PIPELINE_AFTER).await;
@@ -220,7 +247,7 @@ impl Worker {
                 outcome = &mut written => outcome,
                 _place = make_way => written.await,
             };
-            under_way.end(outcome);
+            under_way.end(outcome).await;
         });
     }
 

@@ -16,7 +16,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout_at};
 
 use super::{Peer, Rule, Standing, Who};
+use crate::raft::bulk::credit::Demand;
 use crate::raft::error::ProposeError;
+use crate::raft::peer::forward::Class;
 use crate::raft::proposer::Submission;
 use crate::raft::replica::Replica;
 
@@ -27,7 +29,7 @@ const QUEUE_DIVISOR: usize = 8;
 /// More than any valid context, sender or checkpoint takes. They are all stored.
 const MAX_PART_BYTES: usize = 4 << 10;
 
-/// The restricted nodes' shares of the write queue.
+/// The restricted nodes' shares of the queue for interactive writes.
 pub(super) struct QueueShares {
     by_node: Mutex<BTreeMap<u64, Arc<Semaphore>>>,
     writes: usize,
@@ -57,34 +59,55 @@ impl Replica {
     /// Authorizes a command from the node `from`, and overwrites what that node may not decide.
     pub(in crate::raft) async fn admit_forwarded(
         &self,
-        from: u64,
-        (mut command, encoded): (Box<Command>, Bytes),
+        (from, class): (u64, Class),
+        (command, encoded): (Box<Command>, Bytes),
         deadline: Instant,
     ) -> Result<Submission, ProposeError> {
         let member =
             || self.as_member(from).unwrap_or_else(|| Peer::new(from, String::new(), Standing::Stranger));
+        let is_bulk = class == Class::Bulk && !command.writes().is_empty();
         let (mut peer, mut share) = (member(), None);
-        if peer.standing == Standing::Learner && self.state.view().policies().restriction().enabled {
+        let is_restricted =
+            peer.standing == Standing::Learner && self.state.view().policies().restriction().enabled;
+        if is_restricted && !is_bulk {
             let taken =
                 timeout_at(deadline, self.trust.queue_shares.take(from, &command, encoded.len())).await;
             share = Some(taken.ok().flatten().ok_or(ProposeError::Overloaded)?);
             // It may have been removed while it waited.
             peer = member();
         }
+        let mut submission = self.authorized((&peer, is_restricted), (command, encoded))?;
+        submission.share = share;
+        // Only after the authorization, so that a node cannot multiply its credit by naming other agencies.
+        if is_bulk {
+            let demand = Demand::Whole(submission.weight());
+            let granted = timeout_at(deadline, self.acquire(submission.agency_id(), demand)).await;
+            submission.credit = Some(granted.map_err(|_| ProposeError::Overloaded)?);
+            self.authorize(&member(), Rule::of_command(submission.command()))
+                .map_err(ProposeError::Denied)?;
+        }
+        Ok(submission)
+    }
+
+    fn authorized(
+        &self,
+        (peer, is_restricted): (&Peer, bool),
+        (mut command, encoded): (Box<Command>, Bytes),
+    ) -> Result<Submission, ProposeError> {
         let rule = Rule::of_command(&command);
         let is_of_agency = matches!(rule.who, Who::NodesOf(_));
         let is_valid = peer.standing == Standing::Voter || self.is_well_formed(&command, is_of_agency);
-        self.authorize(&peer, if is_valid { rule } else { Rule::MALFORMED }).map_err(ProposeError::Denied)?;
+        self.authorize(peer, if is_valid { rule } else { Rule::MALFORMED }).map_err(ProposeError::Denied)?;
 
         // An assignment means nothing without the agency's territory, so it needs the policies even without TLS.
-        let has_policies = self.trust.has_client_tls.load(Ordering::Relaxed) || share.is_some();
+        let has_policies = self.trust.has_client_tls.load(Ordering::Relaxed) || is_restricted;
         let licensed = is_of_agency && (has_policies || command.licensed);
         let is_complete = peer.standing == Standing::Voter
             && licensed == command.licensed
             && command
                 .sender
                 .as_ref()
-                .is_some_and(|sender| sender.node_id == from && sender.learner.is_empty());
+                .is_some_and(|sender| sender.node_id == peer.id && sender.learner.is_empty());
         if is_complete {
             return Ok(Submission::received(command, encoded));
         }
@@ -101,9 +124,7 @@ impl Replica {
             }
         }
         (command.licensed, command.sender) = (licensed, Some(sender));
-        let mut submission = Submission::new(command);
-        submission.share = share;
-        Ok(submission)
+        Ok(Submission::new(command))
     }
 
     /// True if a correct learner could have built the command.

@@ -31,7 +31,9 @@ async fn offer(burst: u32, every: Duration, round_trip: Duration) -> (usize, Dur
             let (admission, cpu, begun) = (admission.clone(), cpu.clone(), Instant::now());
             calls.push(tokio::spawn(async move {
                 let ticket = admit(&admission, Lane::Batch, 6000).await.ok()?;
-                ticket.reservation.as_ref().unwrap().lend_during(sleep(round_trip)).await;
+                let reservation = ticket.reservation.as_ref().unwrap();
+                reservation.lend_during(sleep(round_trip)).await;
+                admission.readmit(reservation).ok()?;
                 let _cpu = cpu.acquire().await;
                 sleep(3 * MS).await;
                 Some(begun.elapsed())
@@ -50,6 +52,12 @@ async fn overload_keeps_the_throughput_and_bounds_the_latency() {
         let (served, slowest) = offer(burst, every, 2 * MS).await;
         assert!(served > 900 && slowest < 450 * MS, "bursts of {burst}: {served} served within {slowest:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn overload_of_a_distant_node_keeps_the_throughput() {
+    let (served, slowest) = offer(10, MS, 100 * MS).await;
+    assert!(served > 850 && slowest < 700 * MS, "{served} served within {slowest:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -10,22 +10,25 @@ use dancu_proto::registry::{AccessRecord, RequestContext};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, Reply, reply};
 use dancu_runtime::tls::Principal;
-use dancu_runtime::trace::{self, Stage};
+use dancu_runtime::trace;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use tonic::Status;
 
 use super::{Call, until};
-use crate::raft::{Error, Node, Submission};
+use crate::raft::{Bulk, Error, Node, Submission};
 use crate::service::access_record::AccessRecordBuilder;
 use crate::service::budget::Charge;
 use crate::service::caller::Caller;
-use crate::service::dispatch::IMPORT;
+use crate::service::dispatch::{IMPORT, WRITE_STREAM};
 use crate::service::refusal::{self, WriteRequest};
 use crate::service::status;
 use crate::service::write_audit::WriteAudit;
+
+/// A larger batch is bulk work. The people of one household fit.
+const MAX_INTERACTIVE_WRITES: usize = 16;
 
 impl Call {
     /// Proposes the caller's command and waits until it is applied. The agency's permissions are checked where the command is
@@ -90,9 +93,11 @@ impl Call {
                 }));
                 return writing.await.unwrap_or_else(|_| Err(status::stopping()));
             }
-            Ok(charge) if self.method == IMPORT => self.write_with_backpressure(&mut command, charge).await,
-            // `submit` enforces the deadline itself, so a second timer is unnecessary.
-            Ok(charge) => charge.settle(submit(&self.shared.node, &mut command, self.deadline).await),
+            // Both enforce the deadline themselves, so a second timer is unnecessary.
+            Ok(charge) => charge.settle(match self.as_bulk(command.command()) {
+                Some(bulk) => submit_bulk(&self.shared.node, &mut command, bulk).await,
+                None => submit(&self.shared.node, &mut command, self.deadline).await,
+            }),
         };
         let written = written.and_then(|reply| self.shared.unless_referred(reply));
         let asked = written
@@ -190,26 +195,18 @@ impl Call {
         })
     }
 
-    /// Proposes an import chunk, and retries while the leader is overloaded. This applies backpressure instead of failing the
-    /// stream. Each retry gets a new deadline, because the leader has not accepted any part of the write yet.
-    async fn write_with_backpressure(
-        &self,
-        command: &mut Submission,
-        charge: Charge,
-    ) -> Result<Reply, Status> {
-        let limits = &self.shared.limits;
-        let gives_up = Instant::now() + Duration::from_millis(limits.max_deadline_ms);
-        loop {
-            let deadline = Instant::now() + Duration::from_millis(limits.default_deadline_ms);
-            match until(deadline, submit(&self.shared.node, command, deadline)).await? {
-                Err(Error::Overloaded { retry_after }) if Instant::now() + retry_after < gives_up => {
-                    let _stage = trace::enter(Stage::Queue);
-                    sleep(retry_after).await;
-                }
-                outcome => return charge.settle(outcome),
-            }
+    /// How the command waits if it is bulk work.
+    fn as_bulk(&self, command: &Command) -> Option<Bulk> {
+        match self.method {
+            IMPORT => Some(Bulk::Chunk(Duration::from_millis(self.shared.limits.max_deadline_ms))),
+            WRITE_STREAM => Some(Bulk::Streamed(self.deadline - Instant::now())),
+            _ => (command.writes().len() > MAX_INTERACTIVE_WRITES).then_some(Bulk::Batch(self.deadline)),
         }
     }
+}
+
+async fn submit_bulk(node: &Node, command: &mut Submission, bulk: Bulk) -> Result<Reply, Error> {
+    node.replica()?.submit_bulk(command, bulk).await
 }
 
 async fn submit(node: &Node, command: &mut Submission, deadline: Instant) -> Result<Reply, Error> {

@@ -155,7 +155,8 @@ impl Generator {
     fn response(&mut self, method: &MethodDescriptor, request: Bytes) -> Vec<u8> {
         self.count("answered", method.name());
         if method.name() == Rpc::Append.name() {
-            let AppendRequest { prev, mut entries, commit, .. } = AppendRequest::decode(request).unwrap();
+            let AppendRequest { prev, mut entries, commit, .. } =
+                crate::raft::peer::compression::decompress(AppendRequest::decode(request).unwrap()).unwrap();
             self.index = commit.unwrap_or_default().index;
             let log_id = entries.pop().map_or(prev, |entry| Entry::decode(entry).unwrap().log_id);
             let plausible = match self.random.random_bool(self.honesty) {

@@ -117,7 +117,7 @@ impl Task {
         for entry in oldest.iter().filter(|entry| entry.dated_ms < dated_before_ms) {
             let op = Op::ExpireAuditSegments(ExpireAuditSegments { node_id: entry.node_id, dated_before_ms });
             // After a failure, the next leader or the next round tries again.
-            has_deleted |= replica.proposer.propose_own(op).await.is_ok();
+            has_deleted |= replica.propose_background(op).await.is_ok();
         }
         Ok(has_deleted)
     }

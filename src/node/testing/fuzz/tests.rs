@@ -81,8 +81,7 @@ fn peer_seeds() -> Vec<(u8, Vec<u8>)> {
         prev: id,
         entries: vec![entry.clone().into()],
         commit: id,
-        keep_from: None,
-        state: None,
+        ..peer::AppendRequest::default()
     };
     let offer = peer::OfferSnapshotRequest { vote, manifest: Some(manifest) };
     vec![

@@ -83,7 +83,11 @@ impl Commands {
 }
 
 /// SHA-256 of the operation alone in an encoded command, without its context.
-pub(super) fn op_sha256(encoded: &[u8]) -> Result<[u8; 32], DecodeError> {
+///
+/// # Errors
+/// If the bytes are not a protobuf message.
+#[doc(hidden)]
+pub fn op_sha256(encoded: &[u8]) -> Result<[u8; 32], DecodeError> {
     let (mut hash, mut rest) = (Sha256::new(), encoded);
     while !rest.is_empty() {
         let field = rest;

@@ -140,14 +140,23 @@ impl<'a> EntryBuilder<'a> {
         expires_at_ms: u64,
         by: DecidedBy,
     ) -> Result<Reply, StorageError> {
-        let key = match &command.context {
+        let mut key = match &command.context {
             Some(context) if !context.request_id.is_empty() => {
                 request_key(&context.agency_id, &context.request_id)
             }
             // The cluster's internal commands have no request id.
             _ => return self.decide(command, by),
         };
-        let op_sha256 = op_sha256(encoded).map_err(|e| undecodable(id, &e))?;
+        let part = command.part.as_deref();
+        if let Some(part) = part.filter(|part| part.first > 0) {
+            // No request id has this byte, because it is not UTF-8.
+            key.push(0xff);
+            key.extend(part.first.to_be_bytes());
+        }
+        let op_sha256 = match part.and_then(|part| part.op_sha256[..].try_into().ok()) {
+            Some(of_whole) => of_whole,
+            None => op_sha256(encoded).map_err(|e| undecodable(id, &e))?,
+        };
         let existing = self.tables.row::<RequestRow>(&key)?;
         let live = existing.as_ref().filter(|row| row.expires_at_ms >= self.position.counters.time_ms);
         let live = live.filter(|_| !defect::has(Defect::NoRequestTable));

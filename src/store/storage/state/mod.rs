@@ -176,7 +176,7 @@ use crate::storage::error::StorageError;
 
 pub use self::apply::Outcome;
 pub use self::chain::StateHash;
-pub use self::commands::Commands;
+pub use self::commands::{Commands, op_sha256};
 pub use self::decider::{Decided, Decider, Making, Readiness};
 pub use self::digest::Digest;
 pub use self::falsify::{Wrong, falsify};

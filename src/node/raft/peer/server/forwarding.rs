@@ -23,7 +23,7 @@ use tracing::Instrument;
 
 use super::{ResponseStream, still_admitted};
 use crate::raft::error::ProposeError;
-use crate::raft::peer::forward::{answer_of, refusal};
+use crate::raft::peer::forward::{Class, answer_of, refusal};
 use crate::raft::replica::Replica;
 
 /// The default and maximum timeout for a forwarded write.
@@ -38,7 +38,7 @@ const WINDOW_BYTES: usize = 32 << 20;
 /// Proposes the commands on a stream from the node `from`.
 pub(super) fn serve(
     replica: Arc<Replica>,
-    from: u64,
+    (from, class): (u64, Class),
     messages: impl Stream<Item = Result<ForwardStreamRequest, Status>> + Send + 'static,
 ) -> ResponseStream<ForwardStreamResponse> {
     let receiver = replica.clone();
@@ -48,7 +48,7 @@ pub(super) fn serve(
         let deadline = Instant::now() + Duration::from_millis(timeout_ms.into()).min(MAX_TIMEOUT);
         let (replica, bytes) = (replica.clone(), Bytes::len(&command));
         (bytes, async move {
-            let result = propose(&replica, from, command, deadline, ids(headers)).await;
+            let result = propose(&replica, (from, class), command, deadline, ids(headers)).await;
             ForwardResult { sequence, result: Some(answer_of(result)) }
         })
     };
@@ -64,9 +64,10 @@ pub(super) async fn one(
     request: Request<ForwardRequest>,
 ) -> Result<Response<ForwardResponse>, Status> {
     let (deadline, ids) = (deadline(request.metadata()), Ids::from_headers(request.metadata().as_ref()));
-    let command = request.into_inner().command;
+    let (class, command) = (Class::of(&request), request.into_inner().command);
     let command = command.ok_or_else(|| Status::invalid_argument("the request has no command"))?;
-    let reply = propose(replica, from, command, deadline, ids).await.map_err(|error| refusal(&error))?;
+    let reply =
+        propose(replica, (from, class), command, deadline, ids).await.map_err(|error| refusal(&error))?;
     Ok(Response::new(ForwardResponse { reply: Some(reply) }))
 }
 
@@ -79,7 +80,7 @@ fn ids(headers: Vec<TracingHeader>) -> Ids {
 /// Proposes an encoded command and returns the state machine's reply.
 async fn propose(
     replica: &Replica,
-    from: u64,
+    (from, class): (u64, Class),
     encoded: Bytes,
     deadline: Instant,
     ids: Ids,
@@ -101,7 +102,7 @@ async fn propose(
         let (request_id, agency_id) = context_ids(&command);
         trace::identify(request_id, agency_id);
         tracing::debug!("a write forwarded by another node");
-        let submission = replica.admit_forwarded(from, (command, encoded), deadline).await?;
+        let submission = replica.admit_forwarded((from, class), (command, encoded), deadline).await?;
         replica.propose_encoded(submission, deadline).await
     };
     let proposed = trace.scope(proposing.instrument(span)).await;

@@ -4,8 +4,8 @@
 //! the chunks.
 //!
 //! The node reads the next chunk from the stream only when fewer than four are in flight, so HTTP/2 flow control slows the sender
-//! to the speed of the disks. Each chunk runs in its own task, so its write continues even if the client reads slowly or
-//! disconnects. If a whole chunk fails, and not just individual people in it, the stream ends. All chunks that were acknowledged
+//! to the speed of the disks. Each chunk runs in its own task, so its write continues even if the client reads slowly. Chunks
+//! are bulk work (see `raft::bulk`). If a whole chunk fails, and not just individual people in it, the stream ends. All chunks that were acknowledged
 //! before the failure are durable, and the client sends the remaining chunks on a new stream.
 
 use std::sync::Arc;
@@ -20,15 +20,15 @@ use dancu_proto::registry::{
 use dancu_proto::store::{WriteSet, command};
 use futures::stream::{self, BoxStream, StreamExt};
 use tokio::sync::OwnedSemaphorePermit;
-use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 use tonic::{Status, Streaming};
 use tracing::{Instrument, Span};
 
 use crate::service::dispatch::{CallTimer, ConnectionContext, IMPORT};
-use crate::service::{Shared, status, write};
+use crate::service::{Shared, deadline, status, write};
 
-/// The maximum number of chunks in flight, both per stream and across all streams of a node.
-pub const CHUNKS: usize = 4;
+/// The maximum number of chunks in flight on one stream.
+const CHUNKS: usize = 4;
 /// The upper bound on chunk numbers, chosen so that the import's id, a "/" and the number fit into a request id.
 const MAX_CHUNK: u64 = 100_000_000_000;
 
@@ -51,10 +51,9 @@ pub fn answers(
     jobs.map(move |job| {
         let span = span.clone();
         async move {
-            let job = job?;
-            let gone = CancellationToken::new();
-            let _here = gone.clone().drop_guard();
-            tokio::spawn(job.run(gone).instrument(span)).await.unwrap_or_else(|_| Err(died()))
+            AbortOnDropHandle::new(tokio::spawn(job?.run().instrument(span)))
+                .await
+                .unwrap_or_else(|_| Err(died()))
         }
     })
     .buffered(CHUNKS)
@@ -129,11 +128,7 @@ struct Chunk {
 }
 
 impl Chunk {
-    /// Applies the chunk once a permit is free. If `gone` is canceled first, the stream has ended and the chunk is dropped.
-    async fn run(self, gone: CancellationToken) -> Result<ImportResponse, Status> {
-        let imports = self.shared.imports.clone();
-        let turn = gone.run_until_cancelled(imports.acquire()).await;
-        let Some(Ok(_turn)) = turn else { return Err(status::stopping()) };
+    async fn run(self) -> Result<ImportResponse, Status> {
         let metrics = self.shared.metrics.clone();
         CallTimer::measure_part(&metrics, IMPORT, self.apply()).await
     }
@@ -141,7 +136,8 @@ impl Chunk {
     /// Leaves validation of the people to the state machine, which rejects them individually. One bad record therefore does not
     /// block the others, and a retry sends the same command.
     async fn apply(self) -> Result<ImportResponse, Status> {
-        let call = self.shared.admit_part(self.connection, IMPORT).await?;
+        let deadline = deadline::after_ms(0, &self.shared.limits);
+        let call = self.shared.admit_bulk(self.connection, IMPORT, deadline)?;
         let create = |person| Op::Create(CreatePerson { person: Some(person), accept_existing: true }.into());
         let writes = self.persons.into_iter().map(|person| Write { write: Some(create(person)) }).collect();
         let set = WriteSet { writes, atomicity: Atomicity::Each.into() };

@@ -20,7 +20,6 @@ mod write_stream;
 use futures::stream::BoxStream;
 use tonic::{Request, Response, Status, Streaming};
 
-pub(in crate::service) use self::import::CHUNKS;
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::{ImportRequest, ImportResponse, WriteStreamRequest, WriteStreamResponse};
 

@@ -1,7 +1,7 @@
 //! WriteStream, which carries independent single writes in batches (see `dancu_runtime::multiplex`).
 //!
-//! Each write is handled like a separate call: it has its own admission, deadline, authorization, audit record and trace. A failed
-//! write gets an error as its result, and the stream continues.
+//! Each write is handled like a separate call: it has its own timeout, authorization, audit record and trace. A failed write gets an
+//! error as its result, and the stream continues. The writes are bulk work (see `raft::bulk`), so load only slows them down.
 
 use std::sync::Arc;
 
@@ -75,7 +75,7 @@ async fn apply(
     deadline: Instant,
     asked: StreamedWrite,
 ) -> Result<WriteResponse, Status> {
-    let call = shared.admit_part_until(connection, WRITE_STREAM, deadline).await?;
+    let call = shared.admit_bulk(connection, WRITE_STREAM, deadline)?;
     let kind = |write: Option<Write>| required(write.and_then(|write| write.write), "write");
     write::one(&call, asked.context, asked.write, kind)?.await
 }

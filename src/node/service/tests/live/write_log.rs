@@ -93,17 +93,17 @@ async fn applied_write_is_found_once_and_disclosed_unless_it_is_withheld() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn import_chunk_has_one_record_that_can_be_proved_and_exported() {
+async fn small_import_chunk_has_one_record_that_can_be_proved_and_exported() {
     let server = Server::ready(LimitsConfig::default()).await;
-    let chunks = stream::iter([chunk(1, 1..40), chunk(2, 40..50)]);
+    let chunks = stream::iter([chunk(1, 1..6), chunk(2, 6..11)]);
     let mut answers = server.registry().import(chunks).await.unwrap().into_inner();
     while answers.message().await.unwrap().is_some() {}
 
-    let history = AccessHistoryRequest { key: key(45), ..AccessHistoryRequest::default() };
+    let history = AccessHistoryRequest { key: key(8), ..AccessHistoryRequest::default() };
     let found = server.trail().access_history(history).await.unwrap().into_inner().accesses;
     let [created] = &found[..] else { panic!("{found:?}") };
     assert_eq!((created.node_id, created.method.as_str()), (WRITE_LOG, "PopulationRegistry/Import"));
-    assert_eq!(created.persons.iter().map(|person| person.uid).collect::<Vec<_>>(), [45]);
+    assert_eq!(created.persons.iter().map(|person| person.uid).collect::<Vec<_>>(), [8]);
 
     let position = created.position;
     let prove = ProveInclusionRequest { node_id: WRITE_LOG, position, context: None };
@@ -112,7 +112,7 @@ async fn import_chunk_has_one_record_that_can_be_proved_and_exported() {
     assert!(is_signed(&checkpoint) && checkpoint.signer_node_id == 1);
     let path: Vec<_> = proof.path.iter().map(|hash| hash[..].try_into().unwrap()).collect();
     assert!(merkle::includes(&merkle::leaf(&proof.record), position, 2, &path, &root(&checkpoint).unwrap()));
-    assert!(record::decode(&proof.record, WRITE_LOG, position).unwrap().persons.len() >= 10);
+    assert!(record::decode(&proof.record, WRITE_LOG, position).unwrap().persons.len() >= 5);
 
     server.create("w-1", person(50)).await.unwrap();
     let export = ExportAccessesRequest { node_id: WRITE_LOG, ..ExportAccessesRequest::default() };

@@ -62,6 +62,29 @@ async fn each_write_has_its_own_result_request_id_and_audit_record() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn streamed_writes_are_never_shed_and_take_no_permits_from_single_calls() {
+    let server = Server::ready(LimitsConfig { max_requests_in_flight: 1, ..LimitsConfig::default() }).await;
+    let mut stub = server.registry();
+    let context =
+        |id: u32| RequestContext { request_id: format!("w-{id}"), ..client(&server.address).context() };
+    let write = |id| StreamedWrite {
+        context: Some(context(id)),
+        write: Some(adding(person(id))),
+        ..Default::default()
+    };
+    let message = WriteStreamRequest { writes: (1..=1000).map(write).collect() };
+    let mut responses = stub.write_stream(futures::stream::iter([message])).await.unwrap().into_inner();
+    let mut results = responses.message().await.unwrap().unwrap().results;
+    let single = CreatePersonRequest { context: Some(context(1001)), create: Some(create(person(1001))) };
+    stub.create_person(single).await.unwrap();
+    while let Some(response) = responses.message().await.unwrap() {
+        results.extend(response.results);
+    }
+    assert_eq!(results.iter().filter(|it| matches!(it.result, Some(Answer::Response(_)))).count(), 1000);
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn write_beyond_the_nodes_limits_fails_alone() {
     let server = Server::ready(LimitsConfig { max_message_bytes: 64 << 10, ..LimitsConfig::default() }).await;
     let client = client(&server.address);
