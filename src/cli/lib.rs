@@ -219,7 +219,6 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
         Err(error) => return help::print(error),
     };
     let outcome = run(cli, version);
-    dancu_runtime::background::end();
     dancu_runtime::telemetry::flush();
     match outcome {
         Ok(code) => code,
@@ -265,7 +264,7 @@ fn run(cli: Cli, version: &str) -> Result<ExitCode, Failure> {
     let runtime = runtime.enable_all().build().map_err(|e| {
         Failure::Fault(format!("cannot start the runtime's threads: {e}; raise the process limits"))
     })?;
-    runtime.block_on(async {
+    let outcome = runtime.block_on(async {
         match cli.command {
             Command::Node(args) => node::run(args, &output).await,
             Command::Dev(args) => dev::run(args, &output).await,
@@ -295,7 +294,9 @@ fn run(cli: Cli, version: &str) -> Result<ExitCode, Failure> {
             Command::Version => version::run(version, &output),
             Command::Man(args) => man::run(&args, documented()),
         }
-    })
+    });
+    dancu_runtime::background::end_with(runtime);
+    outcome
 }
 
 #[cfg(test)]

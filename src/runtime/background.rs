@@ -84,6 +84,15 @@ pub fn handle() -> Handle {
     runtime.as_ref().map_or_else(Handle::current, |threads| threads.handle().clone())
 }
 
+/// Stops the program's runtime and the background threads. Call it last, just before the process exits.
+#[doc(hidden)]
+pub fn end_with(runtime: Runtime) {
+    // A task of either runtime may hold a timer of the other, and panics when that one has stopped. This only ends the task.
+    std::panic::set_hook(Box::new(|_| {}));
+    drop(runtime);
+    end();
+}
+
 /// Stops the background threads. Call it last, just before the process exits.
 pub fn end() {
     let threads = THREADS.lock().take();
@@ -281,6 +290,32 @@ mod tests {
             let found = shares(cpus, tasks, with_urgent);
             assert!(found.iter().all(|share| (share / each - 1.0).abs() < 0.05), "{found:?} of {cpus} CPUs");
         }
+    }
+
+    /// Runs itself in another process, because the hook and the background threads belong to the process.
+    #[test]
+    fn task_with_a_timer_of_the_other_runtime_does_not_abort_the_exit() {
+        if std::env::var_os("DANCU_TEST_EXIT").is_none() {
+            let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+            let output = test.arg("task_with_a_timer").env("DANCU_TEST_EXIT", "1").output().unwrap();
+            return assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        }
+        crate::telemetry::abort_on_panic();
+        let (runtime, (started, has_started)) = (Runtime::new().unwrap(), std::sync::mpsc::channel());
+        let mut timer = runtime.block_on(async { Some(Box::pin(sleep(MAX_PAUSE * 100))) }).unwrap();
+        // A blocking task keeps running while its runtime stops.
+        handle().spawn_blocking(move || {
+            started.send(()).unwrap();
+            while timer
+                .as_mut()
+                .poll(&mut std::task::Context::from_waker(std::task::Waker::noop()))
+                .is_pending()
+            {
+                thread::yield_now();
+            }
+        });
+        has_started.recv().unwrap();
+        end_with(runtime);
     }
 
     #[test]
