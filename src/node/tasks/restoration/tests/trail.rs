@@ -197,7 +197,8 @@ async fn restored_trail_reaches_a_new_central_node_and_the_next_backup() {
     let again = NodeConfig::loopback("central-1", Role::Central, &dir.path().join("again"));
     let new = Source::find(&place, key, None).await.unwrap();
     let (node, report) = restore(&again, &new, Target::Newest, |_| ()).await.unwrap();
-    assert_eq!((node.identity.node_id, report.audit_trail.records()), (11, 37));
+    // The old records may have been sealed by now, which leaves them in the backup.
+    assert_eq!((node.identity.node_id, report.audit_trail.records() + report.audit_trail.deferred), (11, 37));
     let (earlier, later) = report.audit_trail.missing.split_at(4);
     let span = |gap: &AuditGap| (gap.node_id, gap.from_position, gap.from_ms, gap.until_ms);
     assert!(earlier.iter().map(span).eq(noted.audit_trail.missing.iter().map(span)), "{earlier:?}");
