@@ -3,6 +3,8 @@
 //!
 //! The first sentence of a method's comment becomes its summary. A field is required if a sentence of its comment is "Required",
 //! alone or followed by a comma or a semicolon, and its message never occurs in a response, where a policy may withhold any field.
+//!
+//! `examples.json` has requests of the sandbox's bank, and excerpts of the responses. `tests/it/sandbox.rs` runs them.
 
 use std::collections::{HashMap, HashSet};
 
@@ -18,6 +20,10 @@ type Comments = HashMap<(String, Vec<i32>), String>;
 const INTRODUCTION: &str = "A population registry. Callers identify themselves with a client certificate. A response omits a \
     field that has its default value. Do not send the header connect-protocol-version, which selects another JSON dialect.";
 
+/// The context of the examples.
+const CONTEXT: [(&str, &str); 3] =
+    [("purpose", "know-your-customer"), ("legal_basis", "law"), ("procedure_code", "2.002341")];
+
 /// Builds the description. `is_public` selects the packages to include, and `words` returns the JSON names of an enum's values.
 pub fn description(
     pool: &DescriptorPool,
@@ -25,7 +31,8 @@ pub fn description(
     words: impl Fn(&EnumDescriptor) -> Vec<String>,
 ) -> Value {
     let services: Vec<_> = pool.services().filter(|it| is_public(it.package_name())).collect();
-    let mut api = Api { comments: comments(pool), in_responses: HashSet::new() };
+    let examples = serde_json::from_str(include_str!("examples.json")).expect("examples.json is JSON");
+    let mut api = Api { comments: comments(pool), in_responses: HashSet::new(), examples };
     let (mut paths, mut schemas) = (Map::new(), Map::new());
     for method in services.iter().flat_map(ServiceDescriptor::methods) {
         api.add_response(&method.output());
@@ -80,6 +87,7 @@ struct Api {
     comments: Comments,
     /// The full names of the messages that can occur in a response.
     in_responses: HashSet<String>,
+    examples: Value,
 }
 
 impl Api {
@@ -98,14 +106,25 @@ impl Api {
     fn operation(&self, method: &MethodDescriptor) -> Value {
         let comment = self.comment(&method.parent_file(), method.path());
         let body = |name: &str| json!({ "application/json": { "schema": reference(name) } });
+        let (mut request, mut response) = (body(method.input().name()), body(method.output().name()));
+        if let Some(example) =
+            self.examples.get(format!("{}/{}", method.parent_service().name(), method.name()))
+        {
+            let mut asked = example["request"].clone();
+            if method.input().get_field_by_name("context").is_some() {
+                CONTEXT.iter().for_each(|(name, value)| asked["context"][name] = json!(value));
+            }
+            request["application/json"]["example"] = asked;
+            response["application/json"]["example"] = example["response"].clone();
+        }
         json!({ "post": {
             "operationId": format!("{}_{}", method.parent_service().name(), method.name()),
             "tags": [method.parent_service().name()],
             "summary": comment.split(". ").next().unwrap_or_default().trim_end_matches('.'),
             "description": comment,
-            "requestBody": { "required": true, "content": body(method.input().name()) },
+            "requestBody": { "required": true, "content": request },
             "responses": {
-                "200": { "description": "The response.", "content": body(method.output().name()) },
+                "200": { "description": "The response.", "content": response },
                 "default": { "description": "An error.", "content": body("Error") },
             },
         } })

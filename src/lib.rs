@@ -35,8 +35,8 @@
 //!         ..Default::default()
 //!     };
 //!     let response = client.verify(subject, ReadOptions::default()).await?;
-//!     // A name also matches if the person has died, so check the standing too.
-//!     println!("matches: {}, standing: {:?}", response.all_match, response.standing());
+//!     // A name also matches if the person has died, so act on the outcome.
+//!     println!("{:?}: {:?}", response.outcome(), response.caveats().collect::<Vec<_>>());
 //!     Ok(())
 //! }
 //! ```
@@ -62,7 +62,7 @@ pub use dancu_proto as proto;
 /// let keys = KeySet::parse(&std::fs::read("jwks.json")?)?;
 /// let receipt = check(&std::fs::read_to_string("thuy.receipt")?, &keys)?;
 /// // A genuine receipt can attest any result.
-/// println!("matches: {}, caveats: {:?}", receipt.content.all_match, receipt.content.caveats);
+/// println!("{}: {:?}", receipt.content.outcome, receipt.content.caveats);
 /// # Ok::<(), Box<dyn std::error::Error>>(())
 /// ```
 pub mod receipt {

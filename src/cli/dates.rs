@@ -2,20 +2,9 @@
 //! use, such as `17/05/1990`. `dancu event` uses the same underlying parser, so it accepts the same formats.
 
 use clap::Arg;
-use dancu_lists::import::typed;
-use dancu_proto::registry::{PartialDate, ReadOptions};
-use dancu_ui::failure::malformed;
-use dancu_ui::language::localize;
-use dancu_ui::{connect, json, time};
-
-/// Parses a day, a month or a year.
-pub fn date(text: &str) -> Result<PartialDate, String> {
-    // The API's form is not checked against the calendar here. The registry does that, and reports it as an invalid claim.
-    text.parse().or_else(|_| {
-        let value = typed("birth_date", text).map_err(localize)?;
-        json::read_value(&value).map_err(|why| malformed(&why).to_string())
-    })
-}
+pub use dancu_lists::import::typed_date as date;
+use dancu_proto::registry::ReadOptions;
+use dancu_ui::{connect, time};
 
 /// Parses a point in time, or the start of a period: see [`time::since`].
 pub fn since(text: &str) -> Result<u64, String> {
@@ -54,6 +43,7 @@ mod tests {
     use std::any::TypeId;
 
     use clap::Command;
+    use dancu_proto::registry::PartialDate;
 
     use super::*;
 

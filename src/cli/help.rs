@@ -51,7 +51,10 @@ fn groups() -> [(&'static str, &'static [&'static str]); 7] {
             ],
         ),
         ("Access control and audit", &["policy", "consent", "feed", "audit"]),
-        ("Verification (exit code 0: confirmed, 1: not)", &["verify", "check", "link", "receipt"]),
+        (
+            "Verification (exit code 0: match, 1: not; add --strict to require CONFIRMED)",
+            &["verify", "check", "link", "receipt"],
+        ),
         ("Lab (for development and tests, not for production)", &["dev", "demo", "generate", "bench"]),
         (tr(m::HELP_GROUP_USAGE), &[connection::TOPIC, "completion", "version"]),
     ]

@@ -7,22 +7,20 @@ use std::process::ExitCode;
 
 use dancu_client::receipt_text;
 use dancu_proto::registry::{
-    AttestedAnswer, Receipt, ReceiptVerdict, Standing, Verdict, VerifyReceiptResponse,
+    AttestedAnswer, Receipt, ReceiptVerdict, Standing, Verdict, VerificationOutcome, VerifyReceiptResponse,
 };
 use dancu_ui::connect::Connect;
 use dancu_ui::failure::{create_private, file_failure};
 use dancu_ui::json::word;
 use dancu_ui::language::{self, localize, tr};
+use dancu_ui::outcome::Conclusion;
 use dancu_ui::output::{Output, line as print, table, yes_or_no};
 use dancu_ui::{Failure, standing, time, words};
 use serde_json::{Value, json};
 
 use super::fetch;
 pub use dancu_store::receipt::KEYS_PATH;
-use dancu_store::receipt::{
-    Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, KeySet, OTHER_DATE, Opened, PAST_STATE, UNDER_REVIEW,
-    attested, check, disclosed_values,
-};
+use dancu_store::receipt::{Checked, KeySet, Opened, attested, check, disclosed_values};
 
 use crate::m;
 
@@ -202,17 +200,13 @@ fn standing_text(attested: &AttestedAnswer) -> String {
     format!("{first}\n{}", localize(m::ReceiptOtherPerson { standing: describe(attested.other_standing()) }))
 }
 
-/// Returns one line for each caveat. A caveat of a later release appears under its name.
+/// Returns a line for the outcome, which reads and receipts before version 4 lack, and one for each caveat.
 fn caveats_text(attested: &AttestedAnswer) -> String {
-    let lines = attested.caveats.iter().map(|caveat| match caveat.as_str() {
-        ID_CANCELLED => tr(m::RECEIPT_ID_CANCELLED),
-        DOCUMENT_NOT_CHECKED => tr(m::VERIFY_DOCUMENT_NOT_CHECKED),
-        OTHER_DATE => tr(m::RECEIPT_OTHER_DATE),
-        PAST_STATE => tr(m::RECEIPT_PAST_STATE),
-        UNDER_REVIEW => tr(m::VERIFY_UNDER_REVIEW_NOTICE),
-        other => other,
-    });
-    lines.flat_map(|line| ["\n", line]).collect()
+    let conclusion = Conclusion { outcome: attested.outcome(), caveats: attested.caveats.clone() };
+    match conclusion.outcome {
+        VerificationOutcome::Unspecified => conclusion.reasons().flat_map(|line| ["\n- ", line]).collect(),
+        _ => format!("\n{}", conclusion.text()),
+    }
 }
 
 /// Returns a line that lists the disclosures that were removed from the receipt, or an empty string.
@@ -224,7 +218,7 @@ fn missing_text(missing: &[String]) -> String {
     format!("\n{}", localize(m::ReceiptCutOff { parts: parts.join(", ") }))
 }
 
-/// Describes the outcome. If the subject's disclosure was removed, warns that the receipt does not identify the person.
+/// Describes the result. If the subject's disclosure was removed, warns that the receipt does not identify the person.
 fn outcome(attested: &AttestedAnswer, missing: &[String]) -> String {
     let (method, result) = (&attested.method, words::name(&attested.result));
     let claims_match = attested.verdicts.iter().all(|verdict| verdict.verdict() == Verdict::Match);
@@ -344,7 +338,7 @@ fn response_json(answer: &VerifyReceiptResponse) -> Value {
             "node_id": attested.node_id, "time_ms": attested.time_ms, "agency": attested.agency_id,
             "revision": attested.revision, "all_match": attested.all_match,
             "version": attested.version, "method": attested.method, "result": attested.result,
-            "caveats": attested.caveats,
+            "outcome": word(attested.outcome()), "caveats": attested.caveats,
             "standing": word(attested.standing()), "other_standing": word(attested.other_standing()),
             "audit": { "node_id": attested.audit_node_id, "position": attested.audit_position },
         })
@@ -390,15 +384,15 @@ mod tests {
 
     #[test]
     fn every_caveat_is_stated() {
-        let caveats =
-            [ID_CANCELLED, DOCUMENT_NOT_CHECKED, OTHER_DATE, PAST_STATE, "newer"].map(str::to_owned).into();
-        let text = caveats_text(&AttestedAnswer { caveats, ..Default::default() });
+        let caveats = ["id_cancelled", "document_not_checked", "newer"].map(str::to_owned).into();
+        let read = AttestedAnswer { caveats, ..Default::default() };
+        let lines = caveats_text(&read);
         assert!(
-            ["\nCANCELED", "\nThe document", "\nOTHER DATE", "\nPAST STATE", "\nnewer"]
-                .iter()
-                .all(|line| text.contains(line)),
-            "{text}"
+            ["canceled\n- ", "was not checked", "\n- newer"].iter().all(|it| lines.contains(it)),
+            "{lines}"
         );
+        let verification = AttestedAnswer { outcome: VerificationOutcome::NeedsReview.into(), ..read };
+        assert_eq!(caveats_text(&verification), format!("\nNEEDS REVIEW{lines}"));
     }
 
     #[test]

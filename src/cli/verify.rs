@@ -1,27 +1,31 @@
-//! `dancu verify`: checks whether claims about one person, such as a name or a birth date, match the record. It does not show the
-//! record, but it warns if the person is dead or missing, or the record is inactive.
+//! `dancu verify`: checks whether claims about one person, such as a name or a birth date, match the record. It shows the outcome and
+//! its caveats, but not the record. It can also subscribe to the person.
 
 use std::process::ExitCode;
 
+use dancu_client::Client;
 use dancu_domain::matching;
+use dancu_lists::check::Subscribe;
 use dancu_lists::import::{address, typed};
 use dancu_messages::api;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Address, AgeClaim, Attribute, AttributeVerdict, BloodType, Claim, DatePrecision, EidLevel, Gender,
-    HouseholdRole, MaritalStatus, MatchStrength, PartialDate, PhysicalStatusKind, Subject, UnitEdition,
-    Verdict, VerifyResponse,
+    Address, AgeClaim, Attribute, AttributeVerdict, BloodType, Caveat, Claim, DatePrecision, EidLevel,
+    ErrorReason, Gender, HouseholdRole, MaritalStatus, MatchStrength, PartialDate, PhysicalStatusKind,
+    Subject, SubjectResult, Subscription, UnitEdition, Verdict, VerifyResponse,
 };
 use dancu_ui::answer::{resolution_text, verified};
 use dancu_ui::connect::{Connect, Freshness, PersonArgs};
+use dancu_ui::failure::malformed;
 use dancu_ui::json::{whole, word};
 use dancu_ui::language::{self, localize, tr};
-use dancu_ui::output::{Output, table};
-use dancu_ui::{Failure, standing};
+use dancu_ui::outcome::Conclusion;
+use dancu_ui::output::{Output, table, yes_or_no};
+use dancu_ui::{Failure, standing, time};
 use serde_json::json;
 
-use crate::register::{ReceiptFile, Require};
+use crate::register::{ReceiptFile, Require, Strict};
 use crate::{dates, m};
 
 /// Options of the command.
@@ -42,7 +46,13 @@ pub struct Args {
     #[command(flatten)]
     require: Require,
     #[command(flatten)]
+    strict: Strict,
+    #[command(flatten)]
     receipt: ReceiptFile,
+    #[command(flatten)]
+    subscribe: Subscribe,
+    #[arg(long, value_name = "TEXT", requires = "subscribe", conflicts_with_all = ["receipt", "consistency"], help = tr(m::HELP_VERIFY_REFERENCE))]
+    reference: Option<String>,
     #[command(flatten)]
     claims: Claims,
     #[command(flatten)]
@@ -50,7 +60,7 @@ pub struct Args {
 }
 
 /// Verifies the claims. The exit code is 0 if all match. It is 1 if one does not match or is undetermined, or if the agency's
-/// policy requires a living person and this is not one.
+/// policy requires a living person and this is not one. With `--subscribe`, it is 0 if the subscription is in effect.
 ///
 /// # Errors
 /// Every failure, and a malformed claim, exits with 2, so that a script has three cases: yes, no and no answer.
@@ -68,17 +78,22 @@ async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     if args.true_on.is_some() && claims.iter().all(|claim| claim.on.is_none()) {
         return Err(Failure::Input(localize(api::CLAIM_DATE_ATTRIBUTES)));
     }
-    let subject = match args.qr {
+    let subject = match args.qr.or_else(|| args.whom.card_qr()) {
         Some(card_qr) => Subject { key: None, claims, card_qr },
         None if claims.is_empty() => return Err(Failure::Input(localize(m::VERIFY_NO_CLAIMS))),
         None => Subject { key: Some(args.whom.key()), claims, ..Subject::default() },
     };
-    let scope = scope(&subject);
+    let has_document = subject.key.as_ref().is_none_or(|key| matches!(key.key, Some(Key::Credential(_))));
     let (client, options) = (args.connect.client()?, args.freshness.options());
-    let answer = if args.receipt.is_wanted() {
-        client.verify_with_receipt(subject, options).await?
-    } else {
-        client.verify(subject, options).await?
+    let (answer, subscribed) = match (args.subscribe.terms(), &args.reference) {
+        (Some((feed, until)), Some(reference)) => {
+            let asked =
+                Subscription { reference: reference.clone(), subject: Some(subject), until: Some(until) };
+            let (answer, subscribed) = subscribe(&client, feed, asked).await?;
+            (answer, Some(subscribed))
+        }
+        _ if args.receipt.is_wanted() => (client.verify_with_receipt(subject, options).await?, None),
+        _ => (client.verify(subject, options).await?, None),
     };
     if args.true_on.is_some() && answer.verdicts.iter().all(|verdict| verdict.on.is_none()) {
         return Err(Failure::Input(localize(m::VERIFY_DATE_IGNORED)));
@@ -86,35 +101,68 @@ async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     args.receipt.save(answer.receipt.as_ref())?;
     let how = answer.resolution.clone().unwrap_or_default();
     let json = || {
-        json!({
+        let mut json = json!({
             "verdicts": answer.verdicts.iter().map(whole).collect::<Vec<_>>(),
             "resolution": whole(&how),
             "standing": word(answer.standing()),
             "living_required": answer.living_required,
-            "document_not_checked": !scope.is_empty(),
-        })
+            "document_not_checked": answer.caveats().any(|it| it == Caveat::DocumentNotChecked)
+                || (has_document && answer.outcome == 0),
+        });
+        if let Some(subscribed) = subscribed {
+            // A subscription's response does not say whether a living person is required.
+            (json["subscribed"], json["living_required"]) = (subscribed.into(), serde_json::Value::Null);
+        }
+        json
     };
-    let (about, text) = ((answer.meta.clone(), answer.guesses), || answer_text(&answer) + &scope);
-    let code = verified(output, about, &resolution_text(&how), answer.all_match, json, text)?;
-    let malformed = |v: &&AttributeVerdict| {
+    let text = || match subscribed.zip(args.reference.as_ref()) {
+        Some((true, reference)) => {
+            format!("{}\n{}", answer_text(&answer), localize(m::VerifySubscribed { reference }))
+        }
+        Some((false, _)) => format!("{}\n{}", answer_text(&answer), tr(m::VERIFY_NOT_SUBSCRIBED)),
+        None => answer_text(&answer),
+    };
+    let (about, conclusion) =
+        ((answer.meta.clone(), answer.guesses), Conclusion::of(answer.outcome(), &answer.caveats));
+    let code = verified(output, about, &resolution_text(&how), (answer.all_match, &conclusion), json, text)?;
+    let is_malformed = |v: &&AttributeVerdict| {
         matches!(v.verdict(), Verdict::InvalidInput | Verdict::Unsupported | Verdict::NotPermitted)
     };
     let named = |v: &AttributeVerdict| language::word(word(v.attribute()));
-    let uncompared: Vec<String> = answer.verdicts.iter().filter(malformed).map(named).collect();
+    let uncompared: Vec<String> = answer.verdicts.iter().filter(is_malformed).map(named).collect();
     if !uncompared.is_empty() {
         return Err(Failure::Input(localize(m::VerifyNotCompared { attributes: uncompared.join(", ") })));
     }
-    Ok(code)
+    Ok(args.strict.code(subscribed.map_or(code, yes_or_no), &conclusion))
 }
 
-/// Returns a line that says that the document in a subject is not checked, or an empty string if it has none.
-fn scope(subject: &Subject) -> String {
-    let text = match subject.key.as_ref().and_then(|key| key.key.as_ref()) {
-        Some(Key::Credential(_)) => m::VERIFY_DOCUMENT_NOT_CHECKED,
-        Some(_) => return String::new(),
-        None => m::VERIFY_CARD_NOT_CHECKED,
+/// Verifies a person through a subscription. Also returns whether the subscription is in effect.
+async fn subscribe(
+    client: &Client,
+    feed: &str,
+    asked: Subscription,
+) -> Result<(VerifyResponse, bool), Failure> {
+    let mut response = client.subscribe(feed, vec![asked]).await?;
+    let result = response.results.pop().unwrap_or_default();
+    if let Some(mut why) = result.rejected.filter(|why| why.reason() != ErrorReason::NotConfirmed) {
+        why.field = why.field.replace("subscriptions[0].", "");
+        return Err(malformed(&why));
+    }
+    let SubjectResult { all_match, verdicts, resolution, guesses, standing, outcome, caveats, .. } =
+        result.verification.unwrap_or_default();
+    let meta = response.meta;
+    let answer = VerifyResponse {
+        meta,
+        all_match,
+        verdicts,
+        resolution,
+        guesses,
+        standing,
+        outcome,
+        caveats,
+        ..Default::default()
     };
-    format!("\n{}", tr(text))
+    Ok((answer, result.subscribed))
 }
 
 fn answer_text(answer: &VerifyResponse) -> String {
@@ -136,12 +184,7 @@ fn answer_text(answer: &VerifyResponse) -> String {
     let token: String = token.map(|token| format!("\n{}", localize(m::VerifyToken { token }))).collect();
     let is_canceled = answer.resolution.as_ref().is_some_and(|how| how.cancelled);
     let canceled = standing::after_canceled_id(is_canceled, answer.living_required);
-    let disputed = answer
-        .verdicts
-        .iter()
-        .any(|v| v.under_review)
-        .then(|| format!("\n{}", tr(m::VERIFY_UNDER_REVIEW_NOTICE)));
-    format!("{shown}\n{}{standing}{canceled}{}{token}", tr(all), disputed.unwrap_or_default())
+    format!("{shown}\n{}{standing}{canceled}{token}", tr(all))
 }
 
 /// Explains how a claim was compared.
@@ -182,7 +225,7 @@ struct Claims {
     other_name: Option<String>,
     #[arg(long, value_parser = dates::date, help = tr(m::HELP_PERSON_FIND_BORN))]
     born: Option<PartialDate>,
-    #[arg(long, value_name = "YEARS", requires = "on", help = tr(m::HELP_VERIFY_AGE_AT_LEAST))]
+    #[arg(long, value_name = "YEARS", help = tr(m::HELP_VERIFY_AGE_AT_LEAST))]
     age_at_least: Option<u32>,
     #[arg(long, value_name = "DATE", requires = "age_at_least", value_parser = dates::date, help = tr(m::HELP_VERIFY_ON))]
     on: Option<PartialDate>,
@@ -230,7 +273,7 @@ impl Claims {
         use Attribute as A;
         let text = |attribute, text: Option<String>| Some((attribute, Value::Text(text?)));
         let place = |attribute, place: Option<Address>| Some((attribute, Value::Address(place?)));
-        let on = self.on;
+        let on = Some(self.on.unwrap_or_else(time::today));
         let claims = [
             text(A::FullName, self.name),
             text(A::FamilyName, self.family),
@@ -295,7 +338,7 @@ fn place(text: &str) -> Result<Address, String> {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
-    use dancu_proto::registry::{CredentialKey, Standing};
+    use dancu_proto::registry::Standing;
 
     use super::*;
 
@@ -377,17 +420,10 @@ mod tests {
     }
 
     #[test]
-    fn document_as_the_key_is_said_to_be_unchecked() {
-        let by = |key: Key| scope(&Subject { key: Some(key.into()), ..Subject::default() });
-        assert!(by(Key::Credential(CredentialKey::default())).contains("NOT CHECKED"));
-        assert_eq!(by(Key::PersonUid(1)), "");
-    }
-
-    #[test]
     fn invalid_claims_are_rejected() {
         #[rustfmt::skip]
-        let lines: [&[&str]; 8] = [
-            &["--on=2008-05-17"], &["--age-at-least=18"], &["--age-at-least=x", "--on=2008-05-17"],
+        let lines: [&[&str]; 7] = [
+            &["--on=2008-05-17"], &["--age-at-least=x", "--on=2008-05-17"],
             &["--born=17.5.199"], &["--gender=f"], &["--residence=01"], &["--residence=01@v35"], &["--eid-level=3"],
         ];
         for line in lines {

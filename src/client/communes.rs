@@ -18,7 +18,7 @@ calls! {
     /// `OPERATION_NOT_PERMITTED`, `PERSON_NOT_FOUND`, `CHANGE_REQUEST_LIMIT`, or an unknown outcome.
     write report_error(key: PersonKey, fields: &[PersonField], evidence: String) -> ChangeRequestResponse =
         SubmitChangeRequest(SubmitChangeRequestRequest {
-            key: Some(key), fields: fields.iter().map(|field| i32::from(*field)).collect(), evidence, write: None
+            key: Some(key), fields: fields.iter().map(|field| i32::from(*field)).collect(), evidence, ..Default::default()
         });
 
     /// Proposes a write for a second officer's approval.

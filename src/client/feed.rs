@@ -1,8 +1,10 @@
-//! Change feeds: following a feed with failover between nodes ([`FeedSession`]), and the operator's calls that manage feeds.
+//! Change feeds: following a feed with failover between nodes ([`FeedSession`]), subscribing to people, and the
+//! operator's calls that manage feeds.
 
 use dancu_proto::registry::change_feed_client::ChangeFeedClient;
 use dancu_proto::registry::{
-    Feed, FeedCursor, FollowRequest, FollowResponse, ListFeedsResponse, PutPolicyResponse,
+    Feed, FeedCursor, FollowRequest, FollowResponse, ListFeedsResponse, PutPolicyResponse, SubscribeResponse,
+    Subscription, UnsubscribeResponse,
 };
 use tonic::{Status, Streaming};
 
@@ -14,7 +16,7 @@ use super::{Client, ClientError};
 /// snapshot may take longer.
 const MESSAGE_TIMEOUT_FACTOR: u32 = 3;
 
-/// A subscription to a feed. If the connection breaks, the session resumes at the next node, after the last message it returned.
+/// A stream of a feed. If the connection breaks, the session resumes at the next node, after the last message it returned.
 #[derive(Debug)]
 pub struct FeedSession {
     client: Client,
@@ -99,4 +101,23 @@ impl FeedSession {
             Err(_) => Err(timed_out(target, timeout)),
         }
     }
+}
+
+calls! {
+    registry::subscriptions;
+
+    /// Verifies 1 to 1,000 people, and subscribes to those who pass. Repeating the call changes nothing.
+    ///
+    /// # Errors
+    /// `FEED_UNKNOWN`, `OPERATION_NOT_PERMITTED`, or as [`Client::batch_verify`]. A person who was not subscribed to is a result, not an
+    /// error.
+    read subscribe(feed: &str, subscriptions: Vec<Subscription>) -> SubscribeResponse =
+        Subscribe(SubscribeRequest { feed: feed.to_owned(), subscriptions });
+
+    /// Ends the subscriptions with these 1 to 1,000 references. Repeating the call changes nothing.
+    ///
+    /// # Errors
+    /// `FEED_UNKNOWN`; when no endpoint responds within the deadline.
+    read unsubscribe(feed: &str, references: Vec<String>) -> UnsubscribeResponse =
+        Unsubscribe(UnsubscribeRequest { feed: feed.to_owned(), references });
 }

@@ -40,7 +40,7 @@ calls! {
     /// # Errors
     /// If no node responds. A string that is not a receipt is reported in the response, not as an error.
     ask verify_receipt(receipt: String) -> VerifyReceiptResponse =
-        VerifyReceipt(VerifyReceiptRequest { receipt });
+        VerifyReceipt(VerifyReceiptRequest { receipt, context: None });
 
     /// Checks claims about 1 to 1,000 people at one revision, in the order of the subjects.
     ///

@@ -52,6 +52,7 @@
 //! | | Nodes that do not vote can be restricted to their assignments. A removed node's receipt keys can be withdrawn. |
 //! | | A merge unites facts. An event can name the fact that it corrects, date an adoption, or report an unregistered spouse's death. |
 //! | | Audit logs are sealed into segments, which a catalog lists. Expired guess budgets, consents and change requests are deleted. |
+//! | | Agencies can subscribe to people. Consents are listed by agency. Receipts attest the outcome of a verification. |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
@@ -110,7 +111,7 @@ pub const FACTS: u32 = 5;
 pub const VERSION_6: u32 = 6;
 
 /// Operations added after the first release, each with the cluster version that introduced it.
-const NEW_OPERATIONS: [(Operation, u32); 10] = [
+const NEW_OPERATIONS: [(Operation, u32); 11] = [
     (Operation::Statistics, CHANGES),
     (Operation::DiscloseAccesses, CHANGES),
     (Operation::Token, MARRIAGE_DAYS),
@@ -121,6 +122,7 @@ const NEW_OPERATIONS: [(Operation, u32); 10] = [
     (Operation::Approve, FACTS),
     (Operation::ListResidents, FACTS),
     (Operation::Annulment, FACTS),
+    (Operation::Subscribe, VERSION_6),
 ];
 
 /// Maximum confirmed plausibility warnings that builds before [`VERSION_4`] accept in a request context.
@@ -160,7 +162,9 @@ pub fn added(level: u32) -> &'static str {
         FACTS => {
             "life events as dated facts, in any order, each of which can be annulled; communes and change requests"
         }
-        VERSION_6 => "restricted provincial nodes, and audit records that name the node of each change",
+        VERSION_6 => {
+            "restricted provincial nodes, sealed audit segments, subscriptions, outcomes in receipts"
+        }
         _ => "",
     }
 }
@@ -177,6 +181,8 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_) | Op::IndexResidents(_)) => FACTS,
         Some(Op::Restrict(_) | Op::AssignNode(_) | Op::WithdrawReceiptKeys(_) | Op::RecordMembership(_)) => VERSION_6,
         Some(Op::SealAuditSegment(_) | Op::ExpireAuditSegments(_) | Op::ExpireRows(_)) => VERSION_6,
+        Some(Op::ChangeSubscriptions(_) | Op::IndexConsents(_)) => VERSION_6,
+        Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Feed(feed)) })) if feed.max_subscriptions > 0 => VERSION_6,
         Some(Op::LiftGuesses(asked)) if asked.period.is_some() => VERSION_4,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),
         Some(Op::GrantConsent(grant)) => of_key(grant.key.as_ref()),

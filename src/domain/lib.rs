@@ -51,6 +51,7 @@
 //! | [`law`] | the legal rules that the registry assumes, with their sources |
 //! | [`level`] | the cluster version: what the log may contain, and which rules apply |
 //! | [`matching`] | compares claims with a record |
+//! | [`outcome`] | sums up a verification as confirmed or not, with its caveats |
 //! | [`editions`] | translates records written under an earlier cluster version |
 //! | [`credential`] | determines whether a card, license or certificate is in force on a date |
 //! | [`card`] | reads the QR code on a citizen's identity card |
@@ -90,6 +91,8 @@ pub mod level;
 pub mod matching;
 #[doc(hidden)]
 pub mod other_rules;
+#[doc(hidden)]
+pub mod outcome;
 mod patch;
 pub mod policy;
 pub mod population;

@@ -1,7 +1,7 @@
 //! The content of a receipt: the payload of its JSON Web Signature (JWS).
 
 use dancu_proto::json::named;
-use dancu_proto::registry::{AttestedAnswer, Standing};
+use dancu_proto::registry::{AttestedAnswer, Standing, VerificationOutcome};
 use serde::{Deserialize, Serialize};
 
 use super::{VERIFY, claim};
@@ -45,9 +45,12 @@ pub struct Content {
     /// The other person's standing, for `VerifyHousehold`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub other_standing: String,
-    /// The outcome of a method that has one besides its verdicts.
+    /// The result of a method that has one besides its verdicts.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub result: String,
+    /// `confirmed`, `needs_review` or `not_confirmed`. Present since version 4, which only verifications have.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub outcome: String,
     /// Limits of the result, such as [`ID_CANCELLED`](super::ID_CANCELLED). Present since version 3.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub caveats: Vec<String>,
@@ -69,8 +72,11 @@ pub struct Content {
 }
 
 impl Content {
-    /// Whether the members that version 3 added are as the version requires.
+    /// Whether the members that versions 3 and 4 added are as the version requires.
     pub(super) fn fits_its_version(&self) -> bool {
+        if self.outcome.is_empty() == (self.version >= 4) {
+            return false;
+        }
         if self.version >= 3 {
             return !self.method.is_empty();
         }
@@ -139,5 +145,6 @@ pub fn attested(content: &Content) -> AttestedAnswer {
         result: content.result.clone(),
         version: content.version,
         caveats: content.caveats.clone(),
+        outcome: named::<VerificationOutcome>(&content.outcome).unwrap_or_default().into(),
     }
 }

@@ -13,7 +13,8 @@
 //! The JWS has the header `{"alg":"EdDSA","kid":"..","typ":"dancu-receipt+sd-jwt"}`. RFC 9864 has a newer name for this
 //! algorithm, `Ed25519`, but most libraries support only `EdDSA`. The payload is a JSON object with these members:
 //!
-//! * `version` is 3. Nodes issue the newest version that all nodes of the cluster can verify. Below cluster version 4 that is
+//! * `version` is 4 for a verification, and 3 for a read, which has no `outcome`. Nodes issue only versions that all nodes of the
+//!   cluster can verify. Below cluster version 6 that is version 3, and below cluster version 4 it is
 //!   version 2, which attests only `Verify` and lacks `method`, `standing`, `other_standing`, `result`, `caveats` and `values`. At
 //!   cluster version 0 it is version 1, which also lacks `iss` and `iat`.
 //! * `cluster_id` and `node_id` identify the serving node, and `time_ms` is the time by its clock in milliseconds since 1970.
@@ -28,8 +29,8 @@
 //!   disclosure, so the holder cannot show the result without it. `other_standing` is the same for the second person of
 //!   `VerifyHousehold`.
 //! * `result` is the link, the verdict on a credential, or the verdict on a shared household.
-//! * `caveats` lists the limits of the result: [`ID_CANCELLED`], [`DOCUMENT_NOT_CHECKED`], [`OTHER_DATE`], [`PAST_STATE`] and
-//!   [`UNDER_REVIEW`].
+//! * `outcome` is `confirmed`, `needs_review` or `not_confirmed`, and `caveats` lists the reasons, such as [`ID_CANCELLED`]. Both are
+//!   copied from the response. The enum `Caveat` in outcome.proto describes them.
 //! * `all_match` is true if the verification succeeded. It is false for reads.
 //! * `verdicts` has one object for each claim, in order. It holds the `attribute` that was compared, the `verdict`, how closely
 //!   two strings matched (`strength`), and the `precision` to which two dates were compared.
@@ -112,7 +113,7 @@ pub const TYPE: &str = "dancu-receipt+sd-jwt";
 
 /// The receipt version that is issued once all members support it.
 #[doc(hidden)]
-pub const VERSION: u32 = 3;
+pub const VERSION: u32 = 4;
 
 /// Strict base64url without padding: every value has exactly one encoding.
 use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64URL;

@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 
 use super::json::word;
 use super::language::{localize, spaced_word, tr};
+use super::outcome::Conclusion;
 use super::output::{Output, yes_or_no};
 use super::{Failure, json, standing, words};
 use crate::m;
@@ -114,7 +115,7 @@ pub fn about_person(
     print(output, meta, remark, whole, || text() + &notice)
 }
 
-/// Like [`print()`], but for the result of a verification: also prints the remaining guess budget. The exit code is 0 if
+/// Like [`print()`], but for the result of a verification: also prints its outcome and the remaining guess budget. The exit code is 0 if
 /// `all_match` is true, and 1 if not.
 ///
 /// # Errors
@@ -123,7 +124,7 @@ pub fn verified(
     output: &Output,
     (meta, guesses): (Option<ResponseMeta>, Option<GuessBudget>),
     remark: &str,
-    all_match: bool,
+    (all_match, conclusion): (bool, &Conclusion),
     json: impl FnOnce() -> Value,
     text: impl FnOnce() -> String,
 ) -> Result<ExitCode, Failure> {
@@ -131,7 +132,8 @@ pub fn verified(
     let verdict =
         || json!({ "all_match": all_match, "guesses": guesses_json(guesses), "meta": meta_json(&meta) });
     let about = || format!("{remark}{}{}", meta_text(&meta), guesses_text(guesses));
-    output.answer(|| json::joined(json(), verdict()), text, about)?;
+    let whole = || json::joined(json::joined(json(), verdict()), conclusion.json());
+    output.answer(whole, || format!("{}\n{}", text(), conclusion.text()), about)?;
     Ok(yes_or_no(all_match))
 }
 

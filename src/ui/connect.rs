@@ -341,8 +341,8 @@ pub fn read_options(text: &str) -> Result<ReadOptions, String> {
 #[derive(Args, Clone)]
 #[group(required = true, multiple = false)]
 pub struct PersonArgs {
-    #[arg(long, value_name = "PERSON", value_parser = person_key, help = tr(m::HELP_ID))]
-    id: Option<PersonKey>,
+    #[arg(long, value_name = "PERSON", value_parser = |text: &str| person_key(text).map(|key| (key, text.to_owned())), help = tr(m::HELP_ID))]
+    id: Option<(PersonKey, String)>,
     #[arg(long, help = tr(m::HELP_OLD_ID))]
     old_id: Option<String>,
     #[arg(long, help = tr(m::HELP_UID))]
@@ -357,7 +357,12 @@ impl PersonArgs {
         let old = || self.old_id.clone().map(Key::OldIdNumber);
         let uid = || self.uid.map(Key::PersonUid);
         let credential = || self.credential.clone().map(Key::Credential);
-        self.id.clone().unwrap_or_else(|| PersonKey { key: old().or_else(uid).or_else(credential) })
+        self.id.clone().map_or_else(|| PersonKey { key: old().or_else(uid).or_else(credential) }, |id| id.0)
+    }
+
+    /// The text of a card's QR code, if the user has identified the person by one.
+    pub fn card_qr(&self) -> Option<String> {
+        self.id.clone().map(|id| id.1).filter(|text| text.contains('|'))
     }
 }
 

@@ -17,6 +17,7 @@ pub mod json;
 pub mod language;
 pub mod officer;
 pub mod options;
+pub mod outcome;
 pub mod output;
 pub mod policy;
 pub mod protection;

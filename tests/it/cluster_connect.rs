@@ -50,7 +50,7 @@ fn bank_asks_in_each_language(dev: &Dev, calls: &str) {
     let verify = [tools, verify].concat().join("\n").replace("127.0.0.1:7001", &address);
     let asked = Command::new("sh").args(["-ec", &verify]).current_dir(&bank).output().unwrap();
     let (code, out, err) = ended(asked);
-    assert!(code == 0 && out.contains("\"all_match\":true"), "{verify}\n{out}{err}");
+    assert!(code == 0 && out.contains("\"outcome\":\"confirmed\""), "{verify}\n{out}{err}");
 
     for program in [
         "docs/examples/python/verify.py",
@@ -59,7 +59,11 @@ fn bank_asks_in_each_language(dev: &Dev, calls: &str) {
         "docs/examples/rust",
     ] {
         let (code, out, err) = ended(client(program, &address, &bank, "001190987654").output().unwrap());
-        assert_eq!((code, out.as_str()), (0, "verdicts: match match\nstanding: alive\n"), "{program}: {err}");
+        assert_eq!(
+            (code, out.as_str()),
+            (0, "verdicts: match match\noutcome: confirmed\n"),
+            "{program}: {err}"
+        );
     }
 }
 
@@ -141,7 +145,7 @@ fn cluster_answers_curl_and_python_as_documented() {
     let (code, out, err) = ended(python.output().unwrap());
     assert_eq!(
         (code, out.as_str()),
-        (0, "verdicts: match match\nstanding: alive\nperson: 001190987654\n"),
+        (0, "verdicts: match match\noutcome: confirmed\nperson: 001190987654\n"),
         "{err}"
     );
     dev.interrupt();

@@ -43,6 +43,7 @@
 
 mod copy;
 mod register;
+mod subscriptions;
 
 use std::ffi::OsStr;
 use std::io::{Read as _, Write as _};

@@ -25,10 +25,10 @@ use dancu::proto::registry::{
     ReadHouseholdRequest, ReadOptions, ReadPersonAttributesRequest, ReadPersonHistoryRequest,
     ReadPersonRequest, RequestContext, ResolveIdentifierRequest, SetEidLevelRequest, SetPersonStatus,
     SetPersonStatusRequest, SetProtection, SetProtectionRequest, StreamedWrite, Subject,
-    SubmitChangeRequestRequest, SuspendAgencyRequest, UnlockEidRequest, UpdateCredentialRequest,
-    UpdatePerson, UpdatePersonRequest, Verdict, VerifyCredentialRequest, VerifyHouseholdRequest,
-    VerifyIdentifierLinkRequest, VerifyPermission, VerifyRequest, VerifyStreamRequest,
-    WithdrawConsentRequest, Write, WriteStreamRequest,
+    SubmitChangeRequestRequest, SubscribeRequest, SuspendAgencyRequest, UnlockEidRequest, UnsubscribeRequest,
+    UpdateCredentialRequest, UpdatePerson, UpdatePersonRequest, Verdict, VerifyCredentialRequest,
+    VerifyHouseholdRequest, VerifyIdentifierLinkRequest, VerifyPermission, VerifyRequest,
+    VerifyStreamRequest, WithdrawConsentRequest, Write, WriteStreamRequest,
 };
 use dancu::storage::sealing::{Keyring, Masters};
 use dancu::tls::authority::Authority;
@@ -176,7 +176,9 @@ fn messages_of_communes(uid: u64, context: &RequestContext) -> Vec<(&'static str
     let (context, key) = (|| Some(context.clone()), || Some(api::by_uid(uid)));
     vec![
         ("Residents/ListResidents", ListResidentsRequest { context: context(), commune_code: "00004".to_owned(), ..Default::default() }.encode_to_vec().into()),
-        ("ChangeRequests/SubmitChangeRequest", SubmitChangeRequestRequest { context: context(), key: key(), fields: vec![PersonField::BirthName.into()], evidence: "a passport".to_owned(), write: None }.encode_to_vec().into()),
+        ("ChangeRequests/SubmitChangeRequest", SubmitChangeRequestRequest { context: context(), key: key(), fields: vec![PersonField::BirthName.into()], evidence: "a passport".to_owned(), ..Default::default() }.encode_to_vec().into()),
+        ("Subscriptions/Subscribe", SubscribeRequest { context: context(), feed: "tax".to_owned(), subscriptions: vec![Default::default()] }.encode_to_vec().into()),
+        ("Subscriptions/Unsubscribe", UnsubscribeRequest { context: context(), feed: "tax".to_owned(), references: vec!["1".to_owned()] }.encode_to_vec().into()),
         ("ChangeRequests/DecideChangeRequest", DecideChangeRequestRequest { context: context(), id: "1".to_owned(), action: ChangeRequestAction::Accept.into(), ..Default::default() }.encode_to_vec().into()),
         ("ChangeRequests/GetChangeRequest", GetChangeRequestRequest { context: context(), id: "1".to_owned() }.encode_to_vec().into()),
         ("ChangeRequests/ListChangeRequests", ListChangeRequestsRequest { context: context(), ..Default::default() }.encode_to_vec().into()),
@@ -202,7 +204,7 @@ const KINDS: [Licence; 5] = [
 fn may_end_with(kind: &Licence, method: &str) -> &'static [&'static str] {
     match kind.name {
         // Feeds are created by operators, and there is none.
-        _ if method == "ChangeFeed/Follow" => &["FEED_UNKNOWN"],
+        _ if method == "ChangeFeed/Follow" || method.starts_with("Subscriptions/") => &["FEED_UNKNOWN"],
         // "*" does not include them.
         "everything"
             if matches!(

@@ -166,7 +166,11 @@ async fn asked_of_a_node(cluster: &Cluster, genuine: &str) {
     let mut verification = api::verification(&cluster.fleet.nodes[2].client_address());
     let mut ask = async |receipt: &str| {
         let receipt = receipt.trim().to_owned();
-        verification.verify_receipt(VerifyReceiptRequest { receipt }).await.unwrap().into_inner()
+        verification
+            .verify_receipt(VerifyReceiptRequest { receipt, context: None })
+            .await
+            .unwrap()
+            .into_inner()
     };
     let answer = ask(genuine).await;
     assert_eq!((answer.verdict(), answer.opened), (ReceiptVerdict::Valid, 5), "{}", answer.detail);

@@ -35,8 +35,9 @@
 //! Raft log, and the output of `dancu person facts` for both.
 //!
 //! The fixture `restriction` is of cluster version 6. It adds a provincial node that is restricted, forwards one write, is
-//! removed, and has its receipt keys withdrawn. The fixture `acts` adds a corrected move and a merge. Today's script creates
-//! `sealed`, which is encrypted with [`MASTER_KEY`], and adds enough reads for a sealed segment of the audit trail.
+//! removed, and has its receipt keys withdrawn. The fixture `acts` adds a corrected move and a merge. The script of commit
+//! 0207b869 created `sealed`, which is encrypted with [`MASTER_KEY`], and adds enough reads for a sealed segment of the audit trail.
+//! Today's script creates `subscriptions`, which instead adds two subscriptions and a consent. They last until the end of 2035.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -357,6 +358,23 @@ async fn data_format_of_cluster_version_6_keeps_what_was_corrected_and_merged() 
     run("event|annul-merge|--duplicate=uid=5|--reason=nhầm|--decision=1", 0);
     assert!(includes(&run("person|facts|--uid=5", 0)["facts"], &saved(&fixture, "facts-5.json")["facts"]));
     assert_eq!(run("person|facts|--uid=6", 0)["facts"].as_array().unwrap().len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_cluster_version_6_keeps_its_subscriptions_and_consents() {
+    let (_folder, fixture) = unpacked("subscriptions");
+    let cluster = opened_and_restored(&fixture).await;
+    let (address, tls) =
+        (cluster.fleet.nodes[0].client_address(), cluster.certified.issuer.agency("DESK").unwrap());
+    for (feed, expected) in
+        [("customers", json!({ "reference": "merged", "uid": 6 })), ("consenting", json!({ "uid": 4 }))]
+    {
+        let mut follow = command::dancu(["feed", "follow", feed, "--once", "-e", &address, "--tls"]);
+        let (_, lines, errors) = command::ended(follow.arg(&tls).output().unwrap());
+        let people: Vec<Value> =
+            lines.lines().filter(|it| it.contains("person")).map(|it| it.parse().unwrap()).collect();
+        assert!(people.len() == 1 && includes(&people[0], &expected), "{lines}{errors}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

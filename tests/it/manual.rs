@@ -52,6 +52,7 @@ pub fn shell(directory: &Path) -> Command {
         shell.env_remove(name);
     }
     shell.current_dir(directory).stdin(Stdio::null()).env("PATH", path).env("LC_ALL", "C.UTF-8");
+    shell.env("PYTHONDONTWRITEBYTECODE", "1");
     shell
 }
 
@@ -80,8 +81,10 @@ pub fn first_failure(mut shell: Command, commands: &[String]) -> Option<String> 
 /// Runs a page's commands against a new cluster, in a directory that also has the sample files.
 fn run_page(commands: &[String], is_sandbox: bool) -> Option<String> {
     let directory = tempfile::tempdir().unwrap();
-    let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster");
-    std::os::unix::fs::symlink(samples, directory.path().join("cluster")).unwrap();
+    for samples in ["cluster", "docs"] {
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(samples);
+        std::os::unix::fs::symlink(source, directory.path().join(samples)).unwrap();
+    }
     let port = base_port();
     let dev = Dev::start_with(
         &directory.path().join("dancu-dev"),

@@ -102,7 +102,7 @@ fn standing_is_reported_by_every_verification_and_read() {
     let card = json!({ "type": "identity_card", "number": PEOPLE[1][0], "issued_on": "2025-01-10" });
     registrar.does(&["credential", "issue", "--id", PEOPLE[1][0], &card.to_string()]);
     sample.record_standings();
-    assert!(bank.shows(0, &["verify", ID, "--name", NAME]).ends_with("\nall claims match\n"));
+    assert!(bank.shows(0, &["verify", ID, "--name", NAME]).ends_with("\nall claims match\nCONFIRMED\n"));
 
     for ([id, cmnd, given], standing) in PEOPLE.into_iter().skip(1).zip(["deceased", "missing", "inactive"]) {
         let (name, warning) = (format!("Nguyễn Thị {given}"), format!("{}: ", standing.to_uppercase()));
@@ -198,7 +198,12 @@ fn bank_matches_names_without_diacritics_by_default() {
     assert!(copy[0]["result"] == "same" && column(&copy, "note")[0].contains("diacritics"), "{copy:?}");
     let card = format!("{ID}|012000001|NGUYEN THI THUY|17051990|Nữ|Số 9, Bắc Ninh|10012025");
     let shown = bank.shows(0, &["verify", "--qr", &card]);
-    assert!(shown.contains("birth_date match") && shown.contains("card itself were not checked"), "{shown}");
+    assert!(
+        shown.contains("birth_date match") && shown.contains("NOT CONFIRMED\n- the document is unknown"),
+        "{shown}"
+    );
+
+    assert_eq!(bank.shows(1, &["verify", &card, "--strict"]), shown, "a scan is a card wherever it is given");
 
     // `--require` overrides the default. This is the first of the bank's five failed attempts.
     let strict = bank.ends(1, &[&verify[..], &["--require", "canonical"]].concat());
@@ -256,7 +261,8 @@ fn shop_gains_nothing_by_losing_its_tokens() {
     let sample = Sample::start();
     let Sample { registrar, shop, .. } = &sample;
     // The shop may read a field instead, so that only its former tokens can be the reason for a denial.
-    let without_tokens = SAMPLE_POLICIES.replace("operations = [\"token\"]", "read = [\"gender\"]");
+    let without_tokens =
+        SAMPLE_POLICIES.replace("operations = [\"token\", \"subscribe\"]", "read = [\"gender\"]");
     assert_ne!(without_tokens, SAMPLE_POLICIES);
     registrar.does(&["policy", "apply", &sample.write("policy.toml", &without_tokens)]);
 

@@ -117,7 +117,8 @@ fn tools_verify_distinguishes_match_mismatch_and_error() {
         assert_eq!(lines[0], "claim verdict strength note");
         assert_eq!(lines[1..=rows.len()], *rows, "{out}");
         let all = if code == 0 { "all claims match" } else { "NOT all claims match" };
-        assert_eq!(lines.last().map(String::as_str), Some(all), "{out}");
+        let outcome = if code == 0 { "CONFIRMED" } else { "NOT CONFIRMED" };
+        assert_eq!(lines[rows.len() + 1..][..2], [all, outcome], "{out}");
         assert!(err.starts_with("revision "), "{err}");
     };
 

@@ -42,7 +42,7 @@ public class Verify {
         }
         String question = ("{'context': {'purpose': 'know-your-customer', 'legal_basis': 'law', 'procedure_code': '2.002341'},"
                 + " 'subject': {'key': {'personal_id': '" + personalId + "'}, 'claims': ["
-                + " {'attribute': 'full_name', 'text': 'Nguyễn Thị Thúy'}, {'attribute': 'birth_date', 'date': '1990'}]}}")
+                + " {'attribute': 'full_name', 'text': 'Nguyễn Thị Thúy'}, {'attribute': 'birth_date', 'date': '1990-05-17'}]}}")
                 .replace('\'', '"');
         HttpRequest request = HttpRequest.newBuilder(URI.create("https://" + address + "/dancu.registry.v1.Verification/Verify"))
                 .header("Content-Type", "application/json").timeout(Duration.ofSeconds(10))
@@ -52,8 +52,7 @@ public class Verify {
         if (response.statusCode() != 200) {
             throw new IllegalStateException(response.body());
         }
-        String standing = values(response.body(), "standing");
         System.out.println("verdicts: " + values(response.body(), "verdict"));
-        System.out.println("standing: " + (standing.isEmpty() ? "not disclosed" : standing));
+        System.out.println("outcome: " + values(response.body(), "outcome"));
     }
 }

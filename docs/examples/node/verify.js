@@ -29,10 +29,10 @@ const question = fromJson(input, {
     key: { personalId },
     claims: [
       { attribute: "ATTRIBUTE_FULL_NAME", text: "Nguyễn Thị Thúy" },
-      { attribute: "ATTRIBUTE_BIRTH_DATE", date: { year: 1990 } },
+      { attribute: "ATTRIBUTE_BIRTH_DATE", date: { year: 1990, month: 5, day: 17 } },
     ],
   },
 });
 const answer = toJson(output, await createClient(service, transport).verify(question), { registry });
 console.log("verdicts:", ...answer.verdicts.map(({ verdict }) => verdict.replace("VERDICT_", "").toLowerCase()));
-console.log("standing:", answer.standing?.replace("STANDING_", "").toLowerCase() ?? "not disclosed");
+console.log("outcome:", answer.outcome.replace("VERIFICATION_OUTCOME_", "").toLowerCase());

@@ -10,7 +10,7 @@ $question = [
         'key' => ['personal_id' => $personalId],
         'claims' => [
             ['attribute' => 'full_name', 'text' => 'Nguyễn Thị Thúy'],
-            ['attribute' => 'birth_date', 'date' => '1990'],
+            ['attribute' => 'birth_date', 'date' => '1990-05-17'],
         ],
     ],
 ];
@@ -31,4 +31,4 @@ if (isset($answer['code'])) {
     exit(1);
 }
 echo 'verdicts: ', implode(' ', array_column($answer['verdicts'], 'verdict')), "\n";
-echo 'standing: ', $answer['standing'] ?? 'not disclosed', "\n";
+echo 'outcome: ', $answer['outcome'], "\n";

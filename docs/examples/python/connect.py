@@ -46,12 +46,12 @@ class Registry:
 if __name__ == "__main__":
     address, certificate, personal_id, feed = sys.argv[1:]
     registry = Registry(address, pathlib.Path(certificate))
-    claims = [{"attribute": "given_name", "text": "Thúy"}, {"attribute": "birth_date", "date": "1990"}]
+    claims = [{"attribute": "given_name", "text": "Thúy"}, {"attribute": "birth_date", "date": "1990-05-17"}]
     context = {"purpose": "know-your-customer", "legal_basis": "law", "procedure_code": "2.002341"}
     subject = {"key": {"personal_id": personal_id}, "claims": claims}
     verified = registry.call("Verification/Verify", {"context": context, "subject": subject})
     print("verdicts:", *(verdict["verdict"] for verdict in verified["verdicts"]))
-    print("standing:", verified.get("standing", "not disclosed"))
+    print("outcome:", verified["outcome"])
     for message in registry.stream("ChangeFeed/Follow", {"feed": feed}):
         for item in message.get("items", []):
             print("person:", item["person"]["personal_id"])

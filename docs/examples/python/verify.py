@@ -18,7 +18,7 @@ question = {
     "context": {"purpose": "know-your-customer", "legal_basis": "law", "procedure_code": "2.002341"},
     "subject": {
         "key": {"personal_id": personal_id},
-        "claims": [{"attribute": "full_name", "text": "Nguyễn Thị Thúy"}, {"attribute": "birth_date", "date": "1990"}],
+        "claims": [{"attribute": "full_name", "text": "Nguyễn Thị Thúy"}, {"attribute": "birth_date", "date": "1990-05-17"}],
     },
 }
 with httpx.Client(verify=tls, timeout=10) as client:
@@ -27,4 +27,4 @@ answer = response.json()
 if response.is_error:
     sys.exit(f"{answer['code']}: {answer['message']}")
 print("verdicts:", *(verdict["verdict"] for verdict in answer["verdicts"]))
-print("standing:", answer.get("standing", "not disclosed"))
+print("outcome:", answer["outcome"])

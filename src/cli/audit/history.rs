@@ -9,11 +9,11 @@ use super::{filter, line};
 use bytes::Bytes;
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::{AccessRecord, DisclosedAccess, LogCoverage, QueryAccessesRequest};
-use dancu_ui::audit::words::{AccessInWords, Names};
+use dancu_ui::audit::words::{AccessInWords, Names, subscription};
 use dancu_ui::audit::writes::{log_name, unrecorded};
 use dancu_ui::audit::{deleted, gaps, lost};
 use dancu_ui::connect::{Connect, PersonArgs};
-use dancu_ui::json::whole;
+use dancu_ui::json::{joined, whole};
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table, table_that_fits};
 use dancu_ui::{Failure, time};
@@ -108,17 +108,18 @@ impl<T> SearchResults<T> {
     fn print(
         &self,
         output: &Output,
-        json: fn(&T) -> Value,
+        (json, members): (fn(&T) -> Value, Value),
         text: impl FnOnce(&[T]) -> String,
     ) -> Result<ExitCode, Failure> {
         let Self { accesses, coverage, more } = self;
         let code = output.result(
             || {
-                json!({
+                let found = json!({
                     "accesses": accesses.iter().map(json).collect::<Vec<_>>(),
                     "more": more,
                     "coverage": coverage.iter().map(whole).collect::<Vec<_>>(),
-                })
+                });
+                joined(found, members)
             },
             || text(accesses),
         )?;
@@ -133,7 +134,7 @@ impl<T> SearchResults<T> {
 impl SearchResults<AccessRecord> {
     async fn show(&self, output: &Output, client: &Client) -> Result<ExitCode, Failure> {
         let names = if output.is_json() { Names::default() } else { Names::known_to(client).await };
-        self.print(output, line::access, |accesses| table_of(accesses, &names))
+        self.print(output, (line::access, json!({})), |accesses| table_of(accesses, &names))
     }
 }
 
@@ -284,12 +285,17 @@ pub struct Disclose {
 /// # Errors
 /// See [`Failure`].
 pub async fn run(args: Disclose, output: &Output) -> Result<ExitCode, Failure> {
-    let client = args.connect.client()?;
+    let (client, mut subscriptions) = (args.connect.client()?, Vec::new());
     let page = async |size, next| {
         let answer = client.disclose_accesses(args.whom.key(), size, next).await?;
+        subscriptions.extend(answer.subscriptions);
         Ok((answer.accesses, answer.next_page, answer.coverage))
     };
-    SearchResults::read(args.limit, page).await?.print(output, disclosed_json, text)
+    let found = SearchResults::read(args.limit, page).await?;
+    let members = json!({ "subscriptions": subscriptions.iter().map(whole).collect::<Vec<_>>() });
+    found.print(output, (disclosed_json, members), |accesses| {
+        subscriptions.iter().map(|it| subscription(it) + "\n").chain([text(accesses)]).collect()
+    })
 }
 
 fn disclosed_json(of: &DisclosedAccess) -> serde_json::Value {

@@ -23,16 +23,19 @@
 //! already sent, and the receiver must not discard them: the feed may now cover different fields, or the receiver may have lost
 //! its data.
 //!
-//! In two cases, the id has an additional part:
+//! In three cases, the id has an additional part:
 //!
 //! * Some feeds cover only people who have given their consent. A change of consent can alter which of a person's fields are
 //!   sent, or bring the person back into the feed, without a new revision of the record. In such a feed, the id therefore
 //!   includes a hash of the message's cursor (the position from which the feed resumes after that message).
+//! * In a feed of subscriptions, a change ends with its `change_id`, and any other item with that hash and its position in the message.
+//!   In place of `UID`, both have a number that is derived from the reference.
 //! * If an event was held back and later released (see `parked.rs`), its id ends in `/released`.
 //!
-//! An event that is resent after an interruption normally keeps its id. In a feed that depends on consent, the id changes if the
+//! An event that is resent after an interruption normally keeps its id. If the id has the hash, it changes when the
 //! resent message differs from the original one.
 
+use dancu_domain::feed::roster;
 use dancu_proto::registry::{FeedCursor, FollowResponse};
 use dancu_sha256::{Sha256, hex};
 use dancu_ui::Failure;
@@ -61,12 +64,19 @@ pub fn events(feed: &str, snapshot: &str, message: &FollowResponse) -> Vec<Value
         None => snapshot.to_owned(),
     };
     let FeedCursor { cluster_id, revision, .. } = cursor;
-    let event = |data: Value| {
-        let (kind, id) = match (&data["uid"], data.get("left"), data.get("snapshot")) {
-            (Value::Null, _, Some(_)) => ("dancu.feed.snapshot", format!("snapshot/{revision}/{place}")),
-            (Value::Null, ..) => ("dancu.feed.complete", format!("complete/{revision}/{place}")),
-            (uid, None, _) => ("dancu.person.changed", format!("{}/{uid}/{place}", data["revision"])),
-            (uid, Some(_), _) => ("dancu.person.left", format!("{}/{uid}/left/{place}", data["revision"])),
+    let event = |(position, data): (usize, Value)| {
+        let place = match (data.get("change_id"), data.get("reference")) {
+            (Some(change), _) => format!("{snapshot}/{change}"),
+            (None, Some(_)) => format!("{place}/{position}"),
+            (None, None) => place.clone(),
+        };
+        let (kind, id) = match (number_of(&data), data.get("left"), data.get("snapshot")) {
+            (None, _, Some(_)) => ("dancu.feed.snapshot", format!("snapshot/{revision}/{place}")),
+            (None, ..) => ("dancu.feed.complete", format!("complete/{revision}/{place}")),
+            (Some(uid), None, _) => ("dancu.person.changed", format!("{}/{uid}/{place}", data["revision"])),
+            (Some(uid), Some(_), _) => {
+                ("dancu.person.left", format!("{}/{uid}/left/{place}", data["revision"]))
+            }
         };
         let mut event = json!({
             "specversion": "1.0",
@@ -81,7 +91,12 @@ pub fn events(feed: &str, snapshot: &str, message: &FollowResponse) -> Vec<Value
         event["data"] = data;
         event
     };
-    lines(message, &mut 0).into_iter().map(event).collect()
+    lines(message, &mut 0).into_iter().enumerate().map(event).collect()
+}
+
+/// The uid of the person in a line, or the number of the subscription.
+pub fn number_of(line: &Value) -> Option<u64> {
+    line["reference"].as_str().map(roster::number_of).or_else(|| line["uid"].as_u64())
 }
 
 /// Merges feed messages into one until there is something to deliver.
@@ -138,7 +153,9 @@ mod tests {
     use std::collections::BTreeMap;
 
     use dancu_proto::registry::feed_item::Change;
-    use dancu_proto::registry::{FeedItem, FeedLeave, FeedMoment, Person, PersonName, SnapshotReason};
+    use dancu_proto::registry::{
+        FeedItem, FeedLeave, FeedMoment, FeedSubscription, Person, PersonName, SnapshotReason,
+    };
 
     use super::*;
 
@@ -204,6 +221,32 @@ mod tests {
                 assert!(before.is_none(), "{event} has the id of {before:?}");
             }
         }
+    }
+
+    /// An agency that knows only tokens gets neither uids nor revisions.
+    #[test]
+    fn events_of_subscriptions_differ_by_reference_and_position() {
+        let of = |reference: &str| FeedItem {
+            revision: 0,
+            subscription: Some(FeedSubscription { reference: reference.into(), ..Default::default() }),
+            ..called(0, "Hoa")
+        };
+        let all = events("customers", "a1", &message(vec![of("1"), of("2"), of("1")], FeedCursor::default()));
+        let ids: BTreeMap<_, _> =
+            all.iter().map(|it| (it["id"].to_string(), number_of(&it["data"]))).collect();
+        assert_eq!(ids.len(), all.len());
+        let numbers: Vec<_> = all.iter().map(|event| number_of(&event["data"])).collect();
+        assert!(numbers[0] == numbers[2] && numbers[0] != numbers[1] && numbers[3].is_none(), "{numbers:?}");
+        let mut changed = of("1");
+        changed.subscription.as_mut().unwrap().change_id = 5;
+        let id = |clock_ms| {
+            let cursor = FeedCursor {
+                consents: Some(FeedMoment { clock_ms, ..Default::default() }),
+                ..Default::default()
+            };
+            events("customers", "a1", &message(vec![changed.clone()], cursor))[0]["id"].clone()
+        };
+        assert_eq!(id(1), id(2), "a change keeps its id");
     }
 
     fn at(revision: u64, next_uid: u64) -> Option<FeedCursor> {

@@ -8,6 +8,9 @@
 //! | `{"uid": 7, "revision": 9, "written_at": "..", "person": {..}, "changed": [..]}` | Store this person. |
 //! | `{"uid": 7, "revision": 9, "written_at": "..", "left": true, "merged_into": 8}` | Delete this person. |
 //! | `{"complete": 9}` | With all lines so far applied, the copy matches the registry as of revision 9. |
+//!
+//! The line of a person also has the `standing`. In a feed of subscriptions, it has the `reference` by which to store and delete the
+//! person, and the `events`.
 
 use std::io::{self, Write as _};
 use std::path::PathBuf;
@@ -141,11 +144,20 @@ pub(super) fn lines(message: &FollowResponse, complete: &mut u64) -> Vec<Value> 
 }
 
 fn item_json(item: &FeedItem) -> Value {
-    let mut value = json!({
-        "uid": item.person_uid,
-        "revision": item.revision,
-        "written_at": time::utc(item.written_at_ms),
-    });
+    let mut value = json!({ "uid": item.person_uid, "revision": item.revision });
+    if item.written_at_ms != 0 || item.subscription.is_none() {
+        value["written_at"] = time::utc(item.written_at_ms).into();
+    }
+    if item.standing != 0 {
+        value["standing"] = word(item.standing()).into();
+    }
+    if let Some(subscription) = &item.subscription {
+        value["reference"] = subscription.reference.as_str().into();
+        value["events"] = subscription.events().map(word).collect();
+        if subscription.change_id != 0 {
+            value["change_id"] = subscription.change_id.into();
+        }
+    }
     match &item.change {
         Some(feed_item::Change::Person(person)) => {
             value["person"] = json!(person);

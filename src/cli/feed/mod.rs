@@ -7,6 +7,7 @@
 //! For the agency:
 //!   follow  prints a feed, or stores it in a directory
 //!   check   verifies such a directory
+//!   unsubscribe  ends subscriptions, which `dancu verify` and `dancu check` begin
 //!   serve   serves a feed over HTTP to programs on the same machine
 //!   post    delivers a feed to the agency's HTTPS endpoint as webhooks
 //!   park    holds back one person's events, if the webhook receiver cannot process them
@@ -29,6 +30,7 @@ use std::process::ExitCode;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use dancu_domain::feed::subscriptions::MAX_ITEMS;
 use dancu_proto::registry::{
     Feed, FeedCursor, FeedFollower, FeedStatus, LegalBasis, ListFeedsResponse, PersonField,
 };
@@ -73,6 +75,16 @@ pub enum Command {
     },
     /// Follow a feed of your agency: first all people, then every change as it happens
     Follow(follow::Follow),
+    /// End subscriptions in a feed of your agency. `dancu verify --subscribe` and `dancu check --subscribe` begin them
+    Unsubscribe {
+        #[command(flatten)]
+        connect: Connect,
+        /// Name of the feed
+        name: String,
+        /// Your references for the people
+        #[arg(required = true)]
+        references: Vec<String>,
+    },
     /// Send a feed of your agency to an HTTPS address, as signed CloudEvents in order, retrying each until it is accepted
     Post(post::Post),
     /// Hold back the events of people that the receiver of `post` cannot process, including their later changes
@@ -80,7 +92,7 @@ pub enum Command {
         /// Directory of `post`
         #[arg(value_name = "DIR")]
         folder: PathBuf,
-        /// Uids of the people, from the ids of their events, after the revision
+        /// Uids of the people or numbers of the subscriptions, from the ids of their events, after the revision
         #[arg(required = true)]
         uids: Vec<u64>,
         /// Send the latest change of each person, and resume sending later changes
@@ -96,20 +108,23 @@ pub enum Command {
 /// A TOML file that defines one feed.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct File {
+pub struct File {
     name: String,
     agency: String,
     purpose: String,
     legal_basis: LegalBasis,
     #[serde(default)]
     procedure: String,
+    #[serde(default)]
     fields: Vec<PersonField>,
     #[serde(default)]
     provinces: Vec<String>,
+    #[serde(default)]
+    max_subscriptions: u64,
 }
 
 impl File {
-    fn feed(self) -> Feed {
+    pub fn feed(self) -> Feed {
         Feed {
             name: self.name,
             agency_id: self.agency,
@@ -119,6 +134,7 @@ impl File {
             fields: self.fields.into_iter().map(Into::into).collect(),
             provinces: self.provinces,
             first_revision: 0,
+            max_subscriptions: self.max_subscriptions,
         }
     }
 }
@@ -151,6 +167,14 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             output.result(|| json!({ "deleted": name, "changed": changed }), text)
         }
         Command::Follow(follow) => follow::run(follow, output).await,
+        Command::Unsubscribe { connect, name, references } => {
+            let (client, mut ended) = (connect.client()?, 0);
+            for references in references.chunks(MAX_ITEMS) {
+                ended += client.unsubscribe(&name, references.to_vec()).await?.ended;
+            }
+            let text = || format!("ended: {ended} of {}", references.len());
+            output.result(|| json!({ "references": references.len(), "ended": ended }), text)
+        }
         Command::Park { folder, uids, release } => {
             let parked = Parked::open(&folder)?;
             for uid in &uids {
@@ -203,6 +227,10 @@ fn text(all: &ListFeedsResponse) -> String {
         let feed = status.feed.clone().unwrap_or_default();
         let provinces = if feed.provinces.is_empty() { "all".to_owned() } else { feed.provinces.join(", ") };
         let fields = feed.fields().map(word).collect::<Vec<_>>().join(", ");
+        let provinces = match feed.max_subscriptions {
+            0 => provinces,
+            most => format!("{provinces}; up to {most} subscriptions"),
+        };
         let about = [feed.name.clone(), feed.agency_id.clone(), provinces, fields];
         let followed = |follower: &FeedFollower| {
             let (done, behind) = match behind(follower, revision) {

@@ -150,9 +150,9 @@ impl Parked {
     }
 }
 
-/// Returns the uid of the person that an event is about, if any.
+/// Returns the uid of the person that an event is about, or the number of its subscription.
 pub fn uid_of(event: &Value) -> Option<u64> {
-    event["data"]["uid"].as_u64()
+    super::events::number_of(&event["data"])
 }
 
 #[cfg(test)]

@@ -47,16 +47,17 @@ pub async fn license(node: &Client, agency_id: &str) -> Result<(), Failure> {
     Ok(assign_policy(node, agency_id, Vec::new(), everything).await?)
 }
 
-/// Also grants the permissions that the policy "everything" lacks: exact statistics, disclosing accesses to the person concerned, and
-/// the work of communes. Leaves out those that the cluster's version does not support yet.
+/// Also grants the permissions that the policy "everything" lacks: exact statistics, disclosing accesses to the person concerned, the
+/// work of communes, and subscriptions. Leaves out those that the cluster's version does not support yet.
 ///
 /// # Errors
 /// As [`license`].
 pub async fn license_further(node: &Client, agency_id: &str) -> Result<(), Failure> {
-    use Operation::{Approve, DiscloseAccesses, ListResidents, Report, Review, Statistics};
+    use Operation::{Approve, DiscloseAccesses, ListResidents, Report, Review, Statistics, Subscribe};
     let everything = everything("everything", "none: for development and tests");
-    let all = [Statistics, DiscloseAccesses, Report, Review, Approve, ListResidents].map(i32::from);
-    for operations in [&all[..], &all[..2]] {
+    let all =
+        [Statistics, DiscloseAccesses, Report, Review, Approve, ListResidents, Subscribe].map(i32::from);
+    for operations in [&all[..], &all[..6], &all[..2]] {
         let (name, operations) = ("further".to_owned(), operations.to_vec());
         let further = AccessPolicy { name, operations, ..everything.clone() };
         match assign_policy(node, agency_id, vec![everything.name.clone()], further).await {

@@ -22,8 +22,9 @@ use tokio_util::sync::CancellationToken;
 use super::fleet::Issuer;
 use super::generate;
 
-// A link to cluster/policy.toml, because `cargo package` takes nothing from outside the crate.
+// Links to the files in cluster/, because `cargo package` takes nothing from outside the crate.
 const POLICIES: &str = include_str!("policy.toml");
+const FEED: &str = include_str!("customers.toml");
 /// The test people, and the writes that put them into their situations.
 const PEOPLE: &str = include_str!("sample.json");
 /// The size of the synthetic population.
@@ -90,6 +91,7 @@ pub async fn fill(addresses: &[String], issuer: &Issuer, data: &Path) -> Result<
         .apply_policies(ApplyPoliciesRequest { procedures, policies, agencies, ..Default::default() })
         .await?;
     add_test_people(client).await?;
+    client.put_feed(toml::from_str::<crate::feed::File>(FEED).map_err(Failure::fault)?.feed()).await?;
 
     let protection =
         json!({ "key": key(PROTECTED), "kind": "whereabouts", "decision": "1/QĐ", "until": "2199-12-31" });

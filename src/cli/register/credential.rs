@@ -16,12 +16,13 @@ use dancu_ui::connect::{self, Connect, Freshness};
 use dancu_ui::failure::malformed;
 use dancu_ui::json::word;
 use dancu_ui::language::{localize, tr};
+use dancu_ui::outcome::Conclusion;
 use dancu_ui::output::{Output, table};
 use dancu_ui::words::in_words;
 use dancu_ui::{Failure, answer, standing, time};
 use serde_json::{Value, json};
 
-use super::{Ask, Edit, ReceiptFile, Require, Submit, message};
+use super::{Ask, Edit, ReceiptFile, Require, Strict, Submit, message};
 use crate::verify::note;
 use crate::{dates, m};
 
@@ -108,6 +109,8 @@ pub struct Question {
     holder: Option<PersonKey>,
     #[command(flatten)]
     require: Require,
+    #[command(flatten)]
+    strict: Strict,
     #[command(flatten)]
     receipt: ReceiptFile,
 }
@@ -204,7 +207,16 @@ async fn verify(question: Question, output: &Output) -> Result<ExitCode, Failure
     let answer = answer.map_err(|e| Failure::from(e).unanswered())?;
     question.receipt.save(answer.receipt.as_ref())?;
     let (about, text) = ((answer.meta.clone(), answer.guesses), || verified_text(&answer, on));
-    answer::verified(output, about, "", answer.all_match, || verified_json(&answer), text)
+    let conclusion = Conclusion::of(answer.outcome(), &answer.caveats);
+    let code = answer::verified(
+        output,
+        about,
+        "",
+        (answer.all_match, &conclusion),
+        || verified_json(&answer),
+        text,
+    )?;
+    Ok(question.strict.code(code, &conclusion))
 }
 
 fn verified_json(answer: &VerifyCredentialResponse) -> Value {

@@ -9,11 +9,12 @@ use dancu_proto::registry::{
 use dancu_ui::connect::{self, Connect, Freshness};
 use dancu_ui::json::{whole, word};
 use dancu_ui::language::{self, Text, localize, tr};
+use dancu_ui::outcome::Conclusion;
 use dancu_ui::output::{Output, table};
 use dancu_ui::{Failure, answer, standing};
 use serde_json::{Value, json};
 
-use super::{Ask, ReceiptFile};
+use super::{Ask, ReceiptFile, Strict};
 use crate::m;
 
 /// The subcommands.
@@ -41,6 +42,8 @@ pub enum Command {
         #[arg(long, help = tr(m::HELP_HOUSEHOLD_VERIFY_OTHER_ROLE))]
         other_role: Option<HouseholdRole>,
         #[command(flatten)]
+        strict: Strict,
+        #[command(flatten)]
         receipt: ReceiptFile,
     },
 }
@@ -52,7 +55,7 @@ pub enum Command {
 pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure> {
     match command {
         Command::Show { ask, receipt } => show(&ask, &receipt, output).await,
-        Command::Verify { connect, freshness, person, other, role, other_role, receipt } => {
+        Command::Verify { connect, freshness, person, other, role, other_role, strict, receipt } => {
             let request = VerifyHouseholdRequest {
                 person: Some(person),
                 other: Some(other),
@@ -66,7 +69,10 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             let mut answer = answer.map_err(|e| Failure::from(e).unanswered())?;
             receipt.save(answer.receipt.take().as_ref())?;
             let (about, text) = ((answer.meta.clone(), answer.guesses), || verified_text(&answer));
-            answer::verified(output, about, "", answer.all_match, || json!(answer), text)
+            let conclusion = Conclusion::of(answer.outcome(), &answer.caveats);
+            let code =
+                answer::verified(output, about, "", (answer.all_match, &conclusion), || json!(answer), text)?;
+            Ok(strict.code(code, &conclusion))
         }
     }
 }

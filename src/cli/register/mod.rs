@@ -13,7 +13,7 @@
 //! * `request` reports errors and decides change requests.
 //! * `residents` lists the residents of a commune.
 //! * `attributes` reads selected fields of a record.
-//! * `options` defines `--require` and `--receipt`, which `dancu verify` uses too.
+//! * `options` defines `--require`, `--strict` and `--receipt`, which `dancu verify` uses too.
 //!
 //! [`Ask`] holds the options for reads, and [`Submit`] those for writes. JSON input is given inline, as `@FILE`, or as `-` for
 //! standard input, and is parsed by `src/ui/json`. Commands that answer a yes/no question exit with 0 for yes, 1 for no, and 2 or
@@ -53,7 +53,7 @@ use dancu_ui::output::Output;
 use dancu_ui::requests::{self, Route};
 use serde::de::DeserializeOwned;
 
-pub use self::options::{ReceiptFile, Require};
+pub use self::options::{ReceiptFile, Require, Strict};
 use crate::m;
 
 /// The subcommands.

@@ -1,13 +1,16 @@
 //! Options that the commands for verifications and reads share: `--require` and `--receipt`.
 
 use std::path::PathBuf;
+use std::process::ExitCode;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use dancu_proto::registry::claim::Value;
-use dancu_proto::registry::{Attribute, Claim, MatchStrength, Receipt};
+use dancu_proto::registry::{Attribute, Claim, MatchStrength, Receipt, VerificationOutcome};
 use dancu_ui::Failure;
 use dancu_ui::json::{named, word};
 use dancu_ui::language::{localize, tr};
+use dancu_ui::outcome::Conclusion;
+use dancu_ui::output::yes_or_no;
 
 use crate::{m, receipt};
 
@@ -36,6 +39,20 @@ fn strength() -> impl TypedValueParser<Value = MatchStrength> {
     use MatchStrength::{Canonical, Exact, Folded, Variant};
     PossibleValuesParser::new([Exact, Canonical, Variant, Folded].map(word))
         .map(|text| named(&text).unwrap_or_default())
+}
+
+/// Which verifications exit with 0.
+#[derive(clap::Args, Clone, Copy)]
+pub struct Strict {
+    #[arg(long, help = tr(m::HELP_VERIFY_STRICT))]
+    strict: bool,
+}
+
+impl Strict {
+    /// The exit code of a verification that would otherwise have `code`.
+    pub fn code(self, code: ExitCode, conclusion: &Conclusion) -> ExitCode {
+        if self.strict { yes_or_no(conclusion.outcome == VerificationOutcome::Confirmed) } else { code }
+    }
 }
 
 /// The file for a signed receipt of the response.

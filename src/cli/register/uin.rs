@@ -11,13 +11,14 @@ use dancu_proto::registry::{
 };
 use dancu_ui::answer::{self, resolution_text};
 use dancu_ui::connect::{Connect, Freshness};
-use dancu_ui::json::{whole, word};
+use dancu_ui::json::{joined, whole, word};
 use dancu_ui::language::{self, localize, tr};
+use dancu_ui::outcome::Conclusion;
 use dancu_ui::output::{Output, yes_or_no};
 use dancu_ui::{Failure, standing};
 use serde_json::json;
 
-use super::{Edit, ReceiptFile, Submit};
+use super::{Edit, ReceiptFile, Strict, Submit};
 use crate::{dates, m};
 
 /// Options for generating a number.
@@ -159,6 +160,8 @@ pub struct Link {
     #[command(flatten)]
     freshness: Freshness,
     #[command(flatten)]
+    strict: Strict,
+    #[command(flatten)]
     receipt: ReceiptFile,
     #[arg(help = tr(m::HELP_LINK_OLD_ID))]
     old_id: String,
@@ -172,7 +175,7 @@ pub struct Link {
 /// # Errors
 /// See [`Failure`]. Every failure exits with 2 or more.
 pub async fn link(args: Link, output: &Output) -> Result<ExitCode, Failure> {
-    let Link { connect, freshness, receipt, old_id, personal_id } = args;
+    let Link { connect, freshness, strict, receipt, old_id, personal_id } = args;
     let (client, options) = (connect.client()?, freshness.options());
     let answer = if receipt.is_wanted() {
         client.verify_identifier_link_with_receipt(old_id, personal_id, options).await
@@ -181,6 +184,7 @@ pub async fn link(args: Link, output: &Output) -> Result<ExitCode, Failure> {
     };
     let answer = answer.map_err(|e| Failure::from(e).unanswered())?;
     receipt.save(answer.receipt.as_ref())?;
+    let conclusion = Conclusion::of(answer.outcome(), &answer.caveats);
     let (link, standing, how) = (answer.link(), answer.standing(), answer.resolution.unwrap_or_default());
     let (result, is_holder) = match link {
         IdentifierLink::Linked | IdentifierLink::NotLiving => (m::LINK_CONFIRMED, true),
@@ -190,7 +194,8 @@ pub async fn link(args: Link, output: &Output) -> Result<ExitCode, Failure> {
     let living_required = link == IdentifierLink::NotLiving;
     let remarks = standing::after_verdicts(standing, is_holder, living_required)
         + &standing::after_canceled_id(how.cancelled, living_required);
-    let json = || json!({ "link": word(link), "resolution": whole(&how), "standing": word(standing) });
-    answer::print(output, answer.meta, &resolution_text(&how), json, || localize(result) + &remarks)?;
-    Ok(yes_or_no(link == IdentifierLink::Linked))
+    let facts = || json!({ "link": word(link), "resolution": whole(&how), "standing": word(standing) });
+    let text = || format!("{}{remarks}\n{}", localize(result), conclusion.text());
+    answer::print(output, answer.meta, &resolution_text(&how), || joined(facts(), conclusion.json()), text)?;
+    Ok(strict.code(yes_or_no(link == IdentifierLink::Linked), &conclusion))
 }

@@ -36,6 +36,8 @@ pub fn words(reason: ErrorReason) -> &'static str {
         R::ChangeRequestUnknown => m::REASON_CHANGE_REQUEST_UNKNOWN,
         R::ChangeRequestState => m::REASON_CHANGE_REQUEST_STATE,
         R::ChangeRequestLimit => m::REASON_CHANGE_REQUEST_LIMIT,
+        R::SubscriptionLimit => m::REASON_SUBSCRIPTION_LIMIT,
+        R::NotConfirmed => m::REASON_NOT_CONFIRMED,
         R::Overloaded => m::REASON_OVERLOADED,
         R::NoQuorum => m::REASON_NO_QUORUM,
         R::StalenessExceeded => m::REASON_STALENESS_EXCEEDED,

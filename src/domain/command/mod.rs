@@ -60,7 +60,7 @@
 //! | `annul` | annulments |
 //! | `replay` | the life events of cluster versions 0 and 1 |
 //! | `admin` | nodes, policies, consents, limits and recovery |
-//! | `writes` | dispatch, write sets, checks, change requests and audit records |
+//! | `writes` | dispatch, write sets, checks, change requests, subscriptions and audit records |
 //!
 //! # Deliberately absent
 //!
@@ -99,13 +99,15 @@ pub use self::rules::couple::is_stated_spouse;
 pub use self::rules::identity::may_be_one;
 pub use self::rules::shared_key::SharedKey;
 use self::transaction::context::{CommandContext, Origin};
+#[doc(hidden)]
+pub use self::transaction::rosters::Rosters;
 use self::transaction::veiled::Veiled;
 pub use self::view::{Alias, Counters, Decision, Effect, Layer, Nobody, Overlay, View, aliases_of, leads_to};
 use self::view::{Step, Stop, decision};
 use self::writes::trail::Trail;
 #[doc(hidden)]
 pub use self::writes::trail::kind_of_write;
-use self::writes::{check_write, requests, set, write};
+use self::writes::{check_write, requests, set, subscriptions, write};
 pub use crate::level::is_annulment;
 use crate::policy::Licence;
 
@@ -197,7 +199,7 @@ fn try_decide<V: View>(
     // Each write gets a veiled view of its own, over the effects of the earlier writes of its set.
     let stored = &CommandContext { view, counters, origin };
     let at = &CommandContext { view: &Veiled::new(view, &licence, counters), counters, origin };
-    let decided = match op {
+    let mut decided = match op {
         Op::Write(write) => set::one(stored, write, trail),
         Op::WriteSet(set) => set::several(stored, set, trail),
         Op::CheckWrite(write) => check_write::decide(stored, write, command.preview),
@@ -205,6 +207,7 @@ fn try_decide<V: View>(
         Op::DecideChangeRequest(asked) => requests::decide(stored, asked, trail),
         Op::GrantConsent(grant) => policy::grant(at, grant),
         Op::WithdrawConsent(id) => policy::withdraw(at, id),
+        Op::ChangeSubscriptions(asked) => subscriptions::change(at, asked, trail),
         Op::PutPolicy(put) => policy::put(at, put),
         Op::ApplyPolicies(asked) => policy::apply(at, asked),
         Op::SuspendAgency(asked) => policy::suspend(at, asked),
@@ -215,6 +218,7 @@ fn try_decide<V: View>(
         // Storage evaluates these itself.
         Op::CompactHistory(_)
         | Op::IndexResidents(_)
+        | Op::IndexConsents(_)
         | Op::SealAuditSegment(_)
         | Op::ExpireAuditSegments(_)
         | Op::ExpireRows(_) => {
@@ -232,6 +236,7 @@ fn try_decide<V: View>(
         Op::WithdrawReceiptKeys(node_id) => restriction::withdraw_keys(at, *node_id),
         Op::RecordMembership(_) => Ok(decision(Vec::new(), reply::Reply::PolicyChanged(true), counters)),
     }?;
+    subscriptions::follow_merges(view, &mut decided).map_err(Stop::View)?;
     trail.add_administration(command, &decided.reply)?;
     shares::charge(stored, command, decided)
 }

@@ -10,7 +10,7 @@ pub fn holds_for(consent: &ConsentRecord, feed: &Feed) -> bool {
     consent.agency_id == feed.agency_id && consent.purposes.contains(&feed.purpose)
 }
 
-/// Whether a consent may have begun or ended after `since` and up to `until`.
+/// Whether a consent may have begun or ended after `since` and up to `until`. Only a cluster without rosters needs this.
 ///
 /// A grant or withdrawal has the timestamp of its log entry, and several entries can share a timestamp. The range of log
 /// timestamps therefore includes that of `since`, unless the log has not advanced.

@@ -8,7 +8,7 @@
 //!
 //! | in scope before the change | in scope after the change | item sent |
 //! |---|---|---|
-//! | yes | yes | the fields that the feed selects, if one of them changed |
+//! | yes | yes | the fields that the feed selects, if one of them or the standing changed |
 //! | no | yes | the fields that the feed selects |
 //! | yes | no | a notice that the person has left the scope (`left`), without field values |
 //! | no | no | nothing |
@@ -17,9 +17,11 @@
 //! scope after the change" only if their current record is in scope too. Without this rule, the feed would send the earlier
 //! values of someone who has since moved out of the agency's provinces.
 //!
-//! If the feed's legal basis is CONSENT, it sends only the fields that each person has consented to share. A consent can begin
-//! or end without any change to the person's record, for example by expiring. The feed therefore checks the consents
-//! periodically (`consents.rs`). In place of a version that was written before the consent began, it sends the current one.
+//! If the feed's legal basis is CONSENT, it sends only the fields that each person has consented to share. As in a read, a death
+//! ends a consent. A consent can also begin or end without any change to the person's record, which the agency's [`roster`] reports.
+//! In place of a version that was written before the consent began, the feed sends the current one.
+//!
+//! A feed of [`subscriptions`] has a roster too, and its own items.
 //!
 //! The scope gets its versions with protected data already hidden. When a protection begins or ends, those versions can be equal
 //! although the consumer's copy is out of date. [`crate::protection::Resend`] says what to send then.
@@ -31,7 +33,11 @@
 //! changes.
 
 mod consents;
+#[doc(hidden)]
+pub mod roster;
 mod scope;
+#[doc(hidden)]
+pub mod subscriptions;
 #[cfg(test)]
 mod tests;
 
@@ -67,9 +73,15 @@ pub trait Sight {
 /// of the `stored` one, so that putting it again does not send its consumers back to a snapshot.
 pub fn with_first_revision(asked: &Feed, stored: Option<&Feed>, revision: u64, level: u32) -> Feed {
     let from = |first_revision| Feed { first_revision, ..asked.clone() };
+    // The number of subscriptions does not affect what a feed sends.
+    let sent = |feed: &Feed| Feed {
+        first_revision: 0,
+        max_subscriptions: feed.max_subscriptions.min(1),
+        ..feed.clone()
+    };
     match stored {
-        Some(stored) if stored.first_revision != 0 && *stored == from(stored.first_revision) => {
-            stored.clone()
+        Some(stored) if stored.first_revision != 0 && sent(stored) == sent(asked) => {
+            from(stored.first_revision)
         }
         _ => from(if level >= VERSION_4 { revision + 1 } else { 0 }),
     }

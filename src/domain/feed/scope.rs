@@ -6,7 +6,7 @@ use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::feed_item::Change;
 use dancu_proto::registry::{
-    ErrorReason, Feed, FeedItem, FeedLeave, LegalBasis, Person, PersonField, Rejection,
+    ErrorReason, Feed, FeedItem, FeedLeave, LegalBasis, Operation, Person, PersonField, Rejection, Standing,
 };
 use dancu_proto::store::PersonRow;
 use dancu_sha256::Sha256;
@@ -16,19 +16,19 @@ use super::{PersonChange, Sight};
 use crate::access;
 use crate::fields::Fields;
 use crate::level::VERSION_4;
-use crate::policy::Licence;
+use crate::policy::{Licence, keeps_consents};
 use crate::protection::Resend;
 
 /// The people and fields that a feed's agency may receive. See the documentation of the `feed` module.
 #[derive(Clone, Debug)]
 pub struct Scope {
-    feed: Feed,
-    licence: Licence,
+    pub(super) feed: Feed,
+    pub(super) licence: Licence,
     /// The same permissions, ignoring the expiry of temporary residences. They cover everyone the agency may have seen earlier.
-    ever: Licence,
+    pub(super) ever: Licence,
     /// The feed's fields that the agency may read, in ascending order.
-    fields: Vec<PersonField>,
-    now_ms: u64,
+    pub(super) fields: Vec<PersonField>,
+    pub(super) now_ms: u64,
     /// The cluster version, which determines how records are represented.
     level: u32,
 }
@@ -38,13 +38,16 @@ impl Scope {
     ///
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED` if they allow none of the feed's fields or none of its provinces, or if the agency identifies
-    /// people only by tokens.
+    /// people only by tokens. A feed of subscriptions instead needs the operation SUBSCRIBE, and no field.
     pub fn new(feed: Feed, licence: Licence, now_ms: u64) -> Result<Self, Rejection> {
         let nowhere = || {
             let detail = api::FEED_NO_PROVINCE;
             reject(ErrorReason::AttributeNotPermitted, "feed.provinces", detail)
         };
-        if !licence.knows_uids() {
+        let is_subscribed = feed.max_subscriptions > 0;
+        if is_subscribed {
+            licence.may(Operation::Subscribe, "feed.max_subscriptions")?;
+        } else if !licence.knows_uids() {
             let detail = api::FEED_NEEDS_UIDS;
             return Err(reject(ErrorReason::AttributeNotPermitted, "feed.agency_id", detail));
         }
@@ -53,7 +56,7 @@ impl Scope {
         fields.sort_unstable();
         fields.dedup();
         let permitted = |field: &PersonField| licence.may_read(&[*field], "feed.fields").is_ok();
-        if !fields.iter().any(permitted) {
+        if !is_subscribed && !fields.iter().any(permitted) {
             licence.may_read(&fields, "feed.fields")?;
         }
         fields.retain(permitted);
@@ -77,6 +80,9 @@ impl Scope {
             digest.update([text.as_bytes(), b"\0"].concat());
         }
         digest.update([u8::from(self.is_by_consent())]);
+        if self.feed.max_subscriptions > 0 {
+            digest.update(if self.licence.knows_uids() { "subscriptions" } else { "subscriptions by token" });
+        }
         for field in &self.fields {
             digest.update((*field as u32).to_be_bytes());
         }
@@ -114,7 +120,26 @@ impl Scope {
     }
 
     fn has(&self, person: &Person) -> bool {
-        person.merged_into == 0 && self.licence.covers(person)
+        self.is_eligible(person) && self.licence.covers(person)
+    }
+
+    fn is_eligible(&self, person: &Person) -> bool {
+        if self.is_by_consent() { keeps_consents(person) } else { person.merged_into == 0 }
+    }
+
+    /// Whether a protection affects a consumer's copy of these fields, or whether it has the person at all.
+    pub(super) fn is_outdated_by(&self, resend: Resend, fields: &[PersonField]) -> bool {
+        let held =
+            if self.licence.is_of_provinces() { self.looks_at() } else { fields.iter().copied().collect() };
+        resend.fields.only(held) != Fields::NONE
+    }
+
+    /// Those of these fields in which the agency sees a difference.
+    pub(super) fn changed(&self, held: &Person, after: &Person, fields: &[PersonField]) -> Vec<i32> {
+        let is_shown = |field: &PersonField| {
+            *field != PersonField::Credentials || self.licence.shows_change(held, after)
+        };
+        access::changed(held, after, fields).into_iter().filter(is_shown).map(i32::from).collect()
     }
 
     /// The fields of this person that may be sent.
@@ -149,23 +174,21 @@ impl Scope {
         let Some(after) = change.after.person.as_ref() else { return Ok(None) };
         let fields = self.fields_of(after.uid, sight)?;
         if fields.is_empty() {
-            // The end of a consent is reported by the periodic check of consents.
+            // The end of a consent is reported through the roster.
             return Ok(None);
         }
         let is_in = self.has(after) && self.is_currently_covered(after.uid, sight)?;
         if !is_in {
-            let was_in = |before: &Person| before.merged_into == 0 && self.ever.covers(before);
-            let left = resend.withdraws || before.is_some_and(was_in);
-            return if left { self.left(after, written_at_ms, sight).map(Some) } else { Ok(None) };
+            let was_in = before.filter(|before| self.is_eligible(before) && self.ever.covers(before));
+            if !resend.withdraws && was_in.is_none() {
+                return Ok(None);
+            }
+            let standing = was_in.map_or(0, |before| standing_on_leaving(before, after));
+            return Ok(Some(FeedItem { standing, ..self.left(after, written_at_ms, sight)? }));
         }
-        let is_outdated = resend != Resend::NOTHING && resend.fields.only(self.looks_at()) != Fields::NONE;
-        let held = before.filter(|before| !is_outdated && self.has(before));
-        let mut changed = held.map(|held| access::changed(held, after, &fields)).unwrap_or_default();
-        changed.retain(|field| {
-            *field != PersonField::Credentials
-                || held.is_some_and(|held| self.licence.shows_change(held, after))
-        });
-        if held.is_some() && changed.is_empty() {
+        let held = before.filter(|before| !self.is_outdated_by(resend, &fields) && self.has(before));
+        let changed = held.map(|held| self.changed(held, after, &fields)).unwrap_or_default();
+        if held.is_some_and(|held| held.standing() == after.standing()) && changed.is_empty() {
             return Ok(None);
         }
         if self.is_by_consent()
@@ -174,7 +197,6 @@ impl Scope {
             // This version may have been replaced before the consent began.
             return self.item_by_consent(after.uid, sight);
         }
-        let changed = changed.into_iter().map(i32::from).collect();
         let after = match change {
             Cow::Owned(change) => change.after.person,
             Cow::Borrowed(change) => change.after.person.clone(),
@@ -194,16 +216,41 @@ impl Scope {
         if self.has(&person) && !fields.is_empty() {
             return Ok(Some(self.shown(person, written_at_ms, &fields)));
         }
-        self.left(&person, written_at_ms, sight).map(Some)
+        let has_died = person.is_dead() && !fields.is_empty() && self.licence.covers(&person);
+        let standing = if has_died { Standing::Deceased.into() } else { 0 };
+        Ok(Some(FeedItem { standing, ..self.left(&person, written_at_ms, sight)? }))
     }
 
-    /// Whether the person's current record is in one of the permitted provinces.
+    /// For a death that ends a consent to `physical_status`, the item that precedes the removal. A consumer that predates
+    /// `FeedItem.standing` learns of the death from it.
+    ///
+    /// # Errors
+    /// Any read error of `sight`.
+    #[doc(hidden)]
+    pub fn last_item<S: Sight>(
+        &self,
+        change: &PersonChange,
+        sight: &S,
+    ) -> Result<Option<FeedItem>, S::Error> {
+        let before = change.before.as_ref().and_then(|row| row.person.as_ref());
+        let Some((before, after)) = before.zip(change.after.person.as_ref()) else { return Ok(None) };
+        if !self.is_by_consent() || !after.is_dead() || !self.has(before) || !self.licence.covers(after) {
+            return Ok(None);
+        }
+        let (fields, written_at_ms) = (self.fields_of(after.uid, sight)?, change.after.written_at_ms);
+        let is_consented = fields.contains(&PersonField::PhysicalStatus)
+            && written_at_ms > consented_since(&sight.consents(after.uid)?, &self.feed, self.now_ms);
+        let changed = self.changed(before, after, &fields);
+        Ok(is_consented.then(|| FeedItem { changed, ..self.shown(after.clone(), written_at_ms, &fields) }))
+    }
+
+    /// Whether the person's current record is in one of the permitted provinces, and can have a consent if the feed needs one.
     fn is_currently_covered<S: Sight>(&self, uid: u64, sight: &S) -> Result<bool, S::Error> {
-        if !self.licence.is_of_provinces() {
+        if !self.licence.is_of_provinces() && !self.is_by_consent() {
             return Ok(true);
         }
         let now = sight.person(uid)?.and_then(|row| row.person);
-        Ok(now.is_some_and(|person| self.licence.covers(&person)))
+        Ok(now.is_some_and(|it| self.licence.covers(&it) && (!self.is_by_consent() || keeps_consents(&it))))
     }
 
     /// The item that removes a person from the feed. It names the surviving record of a merge if that one is in scope.
@@ -217,12 +264,18 @@ impl Scope {
         Ok(item((person.uid, person.record_revision), written_at_ms, Change::Left(leave)))
     }
 
-    fn shown(&self, person: Person, written_at_ms: u64, fields: &[PersonField]) -> FeedItem {
+    pub(super) fn shown(&self, person: Person, written_at_ms: u64, fields: &[PersonField]) -> FeedItem {
+        let standing = person.standing().into();
         let part = access::part(self.licence.visible(person), fields);
-        item((part.uid, part.record_revision), written_at_ms, Change::Person(part))
+        FeedItem { standing, ..item((part.uid, part.record_revision), written_at_ms, Change::Person(part)) }
     }
 }
 
+/// The standing in a removal. It reports only a death, because a protected person's removal must look like that of one who has moved.
+pub(super) fn standing_on_leaving(before: &Person, after: &Person) -> i32 {
+    if after.is_dead() && !before.is_dead() { Standing::Deceased.into() } else { 0 }
+}
+
 fn item((person_uid, revision): (u64, u64), written_at_ms: u64, change: Change) -> FeedItem {
-    FeedItem { person_uid, revision, written_at_ms, change: Some(change), changed: Vec::new() }
+    FeedItem { person_uid, revision, written_at_ms, change: Some(change), ..FeedItem::default() }
 }

@@ -40,7 +40,7 @@ pub(crate) fn line(value: &str, field: &str, least: usize, most: usize) -> Check
     Ok(())
 }
 
-pub(super) fn count(field: &str, items: usize, least: usize, most: usize) -> Checked {
+pub(crate) fn count(field: &str, items: usize, least: usize, most: usize) -> Checked {
     if (least..=most).contains(&items) {
         Ok(())
     } else {
@@ -109,7 +109,10 @@ pub fn feed(feed: &Feed, policies: &Policies) -> Checked {
         return refuse("feed.legal_basis", api::UNKNOWN_VALUE);
     }
     line(&feed.procedure_code, "feed.procedure_code", 0, 20)?;
-    count("feed.fields", feed.fields.len(), 1, 32)?;
+    if feed.max_subscriptions > 0 && feed.legal_basis() == LegalBasis::Consent {
+        return refuse("feed.legal_basis", api::SUBSCRIPTIONS_NOT_BY_CONSENT);
+    }
+    count("feed.fields", feed.fields.len(), usize::from(feed.max_subscriptions == 0), 32)?;
     known::<PersonField>(&feed.fields, "feed.fields")?;
     provinces(&feed.provinces, "feed.provinces")?;
     let others =

@@ -73,12 +73,13 @@ use dancu_proto::cluster::Restriction;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
     AccessPolicy, Agency, Attribute, ConsentRecord, ErrorReason, Feed, LegalBasis, MatchStrength, Operation,
-    Procedure, Rejection, RequestContext,
+    Person, Procedure, Rejection, RequestContext,
 };
 use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{PolicyRow, Recovery};
 
 use super::access;
+use super::feed::roster::Slot;
 use super::fields::{Fields, Set};
 
 /// The key of a row in the policy table.
@@ -130,6 +131,12 @@ pub enum PolicyKey {
     Restriction,
     /// How much of a daily share a node has used, by the node's id and the name of the share.
     Share(u64, String),
+    /// A row of a roster, by the roster's name.
+    #[doc(hidden)]
+    Roster(String, Slot),
+    /// The subscriptions that may concern a record.
+    #[doc(hidden)]
+    Subscribers(u64),
 }
 
 /// The purpose that matches all purposes.
@@ -327,7 +334,11 @@ impl Policies {
             | Row::ChangeRequest(_)
             | Row::RequestsOf(_)
             | Row::OpenRequests(_)
-            | Row::Queued(_) => {}
+            | Row::Queued(_)
+            | Row::RosterHead(_)
+            | Row::RosterMember(_)
+            | Row::RosterEntry(_)
+            | Row::Subscribers(_) => {}
         }
     }
 
@@ -492,4 +503,10 @@ fn consent_for(
 /// Whether a consent is valid at `now_ms`.
 pub fn in_force(consent: &ConsentRecord, now_ms: u64) -> bool {
     consent.withdrawn_at_ms == 0 && (consent.from_ms..consent.until_ms).contains(&now_ms)
+}
+
+/// Whether the consents of a record can be relied on. A death ends them, and so does a merge into another record.
+#[doc(hidden)]
+pub fn keeps_consents(person: &Person) -> bool {
+    person.merged_into == 0 && !person.is_dead()
 }

@@ -12,8 +12,8 @@
 
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Attribute, AttributeVerdict, Claim, DatePrecision, ErrorReason, MatchStrength, Rejection, Standing,
-    Subject, SubjectResult, Verdict,
+    Attribute, AttributeVerdict, Caveat, Claim, DatePrecision, ErrorReason, MatchStrength, Rejection,
+    Standing, Subject, SubjectResult, Verdict,
 };
 use dancu_ui::standing;
 
@@ -295,18 +295,8 @@ impl<'c> Case<'c> {
             {
                 finding.add(reason);
             }
-            if verdict.under_review {
-                finding.worsen(Outcome::PartlyCompared);
-                finding.add(Reason::UnderReview);
-            }
-            // A name that has diacritics, but other ones, may be a twin's: Anh and Ánh.
-            let is_folded =
-                verdict.verdict() == Verdict::Match && verdict.strength() == MatchStrength::Folded;
-            if is_folded && verdict.attribute() == Attribute::FullName && !name_of(person).is_ascii() {
-                finding.worsen(Outcome::PartlyCompared);
-                finding.add(Reason::OnlyDiacritics);
-            }
         }
+        add_caveats(&mut finding, &result.caveats);
         if let Some(value) = holder.value.filter(|value| *value != 0) {
             // A claim about the key that is not permitted does not undo the lookup.
             finding.cells.retain(|held, cell| *held != value || *cell != Cell::NotLicensed);
@@ -437,6 +427,7 @@ impl<'c> Case<'c> {
         let finding = &mut self.finding;
         let reason = match &result.missing {
             None if result.verdicts.iter().all(|verdict| verdict.verdict() == Verdict::Match) => {
+                add_caveats(finding, &result.caveats);
                 return finding.judge(value, Cell::Same);
             }
             None => Reason::OthersDocument,
@@ -466,6 +457,30 @@ impl<'c> Case<'c> {
         let holder = self.holder.as_ref().filter(|_| is_needed)?;
         let claims = self.matching_claims(holder);
         (!claims.is_empty()).then(|| subject(holder.key.clone(), claims))
+    }
+
+    /// The subject of a subscription, if neither the name nor the birth date differs. Its claims have matched, so they cost no guess.
+    pub fn identity(&self) -> Option<Subject> {
+        let differs = |attribute: &Attribute| self.finding.cell(*attribute) == Some(Cell::Other);
+        let holder = self.holder.as_ref().filter(|_| !NAME_AND_BIRTH.iter().any(differs))?;
+        let claims = self.matching_claims(holder);
+        (!claims.is_empty()).then(|| subject(holder.key.clone(), claims))
+    }
+}
+
+/// Adds the registry's caveats for which a finding has no more detailed outcome.
+fn add_caveats(finding: &mut Finding, caveats: &[i32]) {
+    for caveat in caveats.iter().filter_map(|it| Caveat::try_from(*it).ok()) {
+        let (outcome, reason) = match caveat {
+            Caveat::UnderReview => (Outcome::PartlyCompared, Reason::UnderReview),
+            Caveat::WeakMatch => (Outcome::PartlyCompared, Reason::OnlyDiacritics),
+            // A list states the numbers of documents, not that they are in force.
+            Caveat::DocumentNotInForce => (Outcome::Same, Reason::DocumentNotInForce),
+            Caveat::StaleData => (Outcome::Same, Reason::StaleData),
+            _ => continue,
+        };
+        finding.worsen(outcome);
+        finding.add(reason);
     }
 }
 

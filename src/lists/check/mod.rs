@@ -12,6 +12,7 @@
 //! * `claims` converts each person of a row to the numbers that identify the person, and the values to be compared.
 //! * `case` decides what to ask about a person, and `namesakes` whom a search by name has found. `verifier` makes the calls.
 //! * `conclusion` completes the result for a person, which is called a *finding*. A row has the worst outcome of its people.
+//! * `subscriptions` subscribes to the people who were identified, if the user asks for that.
 //! * `guard` stops the check if nearly every row mismatches.
 //! * `journal` saves the findings in a file as they arrive.
 //! * `copy` combines the list and the journal into the output file, `LIST.checked.xlsx` (or `.csv` or `.ndjson`).
@@ -42,6 +43,7 @@ mod reason;
 mod registry;
 mod repeats;
 mod section;
+mod subscriptions;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -69,9 +71,12 @@ pub use self::reason::Reason;
 use self::registry::{Cluster, Registry};
 use self::repeats::{Repeats, Survey};
 pub use self::section::{Section, Use};
+pub use self::subscriptions::Subscribe;
+use self::subscriptions::Subscriber;
 pub use self::summary::Summary;
 use self::verifier::{MAX_SUBJECTS, Verifier};
 use dancu_client::Client;
+use dancu_domain::text::folded;
 use dancu_proto::registry::ReadOptions;
 use dancu_sha256::{Sha256, hex};
 use dancu_ui::connect::{Connect, Freshness};
@@ -79,7 +84,7 @@ use dancu_ui::language::{Text, localize, tr};
 use dancu_ui::output::{Output, grouped, yes_or_no};
 use dancu_ui::{Failure, time};
 
-use super::import::{Purpose, Row, Source, answers, progress_bar, without_advice};
+use super::import::{Corrections, IGNORED, Purpose, Row, Source, answers, progress_bar, without_advice};
 use crate::m;
 
 /// Maximum number of batches in flight.
@@ -100,6 +105,10 @@ pub struct Args {
     #[arg(long, help = tr(m::HELP_CHECK_KEEP_GOING))]
     keep_going: bool,
     #[command(flatten)]
+    subscribe: Subscribe,
+    #[arg(long, value_name = "COLUMN", requires = "subscribe", help = tr(m::HELP_CHECK_REFERENCE))]
+    reference: Option<String>,
+    #[command(flatten)]
     freshness: Freshness,
     #[command(flatten)]
     connect: Connect,
@@ -110,18 +119,39 @@ pub struct Args {
 /// # Errors
 /// See [`Failure`]. After a failure, the same command resumes the check.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
-    let Args { list, mapping, output: copy, keep_going, freshness, connect } = args;
+    let Args { list, mapping, output: copy, keep_going, subscribe, reference, freshness, connect } = args;
     let opened = match &mapping {
         Some(mapping) => List::open(&list, Some(mapping))?,
         None => {
-            let open = |answers: &_| List::corrected(&list, None, answers);
+            let open = |answers: &Corrections| {
+                let opened = List::corrected(&list, None, answers)?;
+                // The user has said what the column of references is.
+                let is_reference =
+                    |column: &&String| reference.as_ref().is_some_and(|it| folded(it) == folded(column));
+                let undecided =
+                    opened.source.layout().undecided().into_iter().map(|it| &it.column).find(is_reference);
+                let Some(column) = undecided.cloned() else { return Ok(opened) };
+                List::corrected(
+                    &list,
+                    None,
+                    &answers.clone().into_iter().chain([(column, IGNORED.to_owned())]).collect(),
+                )
+            };
             answers::resolve(Purpose::Check, !output.is_json(), open, |list| list.source.layout())?
         }
     };
     let format = Format::of_list(&opened);
     let copy = copy.unwrap_or_else(|| format.beside(&list));
     let (reader, length) = (opened.source.reader(), opened.source.length());
-    let check = Check::prepare(opened, &copy, connect.client()?, freshness.options()).await?;
+    let subscriber = subscribe.terms().zip(reference);
+    let subscriber = subscriber.map(|((feed, until), column)| Subscriber {
+        feed: feed.to_owned(),
+        until,
+        column,
+        has_number_formats: subscriptions::has_number_formats(&list),
+    });
+    let registry = Arc::new(Cluster { client: connect.client()?, options: freshness.options() });
+    let check = Check::against(registry, opened, &copy, subscriber).await?;
     let loss = check.format.loss(format);
     output.remark(format_args!("{}\n", section::text(check.describe(|why| why))))?;
     let (bar, mut asked) = (progress_bar(length), 0);
@@ -180,14 +210,20 @@ impl Check {
         client: Client,
         options: ReadOptions,
     ) -> Result<Self, Failure> {
-        Self::against(Arc::new(Cluster { client, options }), list, copy).await
+        Self::against(Arc::new(Cluster { client, options }), list, copy, None).await
     }
 
-    async fn against(registry: Arc<dyn Registry>, mut list: List, copy: &Path) -> Result<Self, Failure> {
+    async fn against(
+        registry: Arc<dyn Registry>,
+        mut list: List,
+        copy: &Path,
+        subscriber: Option<Subscriber>,
+    ) -> Result<Self, Failure> {
         let format = Format::of_copy(copy)?;
         if is_same_file(copy, list.path()) {
             return Err(Failure::Input(localize(m::CHECK_OUTPUT_IS_LIST)));
         }
+        subscriber.as_ref().map_or(Ok(()), |it| it.check(&list.source.reader()))?;
         let access = Access::load(&*registry).await?;
         let account = Account::new(list.source.layout(), &access);
         let repeats = find_repeats(&mut list.source).await?;
@@ -197,6 +233,7 @@ impl Check {
             access,
             repeats,
             searches: Searches::default(),
+            subscriber,
         };
         Ok(Self { list, copy: copy.to_path_buf(), format, account, verifier: Arc::new(verifier) })
     }
@@ -276,9 +313,11 @@ impl Check {
         Ok(Ending::Done(Box::new(summary)))
     }
 
-    /// Names everything that the findings depend on: the list, the caller, the purpose, the read mode and the day.
+    /// Names everything that the findings depend on: the list, the caller, the purpose, the read mode, the day and the subscriptions.
     fn journal_name(&self) -> Result<String, Failure> {
-        let caller = [self.verifier.registry.caller(), time::today().encode_to_vec()].concat();
+        let subscriber =
+            self.verifier.subscriber.iter().flat_map(|it| format!("{it:?}").into_bytes()).collect();
+        let caller = [self.verifier.registry.caller(), time::today().encode_to_vec(), subscriber].concat();
         Ok(format!("{JOURNAL_VERSION} {} {}", self.list.source.name()?, hex(&Sha256::digest(caller))))
     }
 }

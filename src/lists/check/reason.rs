@@ -79,6 +79,14 @@ reasons! {
     StandingUnknown, "standing_unknown", REASON_STANDING_UNKNOWN;
     /// The person's commune is reviewing a report that a compared value of the record is wrong.
     UnderReview, "under_review", REASON_UNDER_REVIEW;
+    /// A document of the row is expired, suspended or revoked.
+    DocumentNotInForce, "document_not_in_force", REASON_DOCUMENT_NOT_IN_FORCE;
+    /// The user permitted stale reads, and the node was behind.
+    StaleData, "stale_data", REASON_STALE_DATA;
+    /// The agency's feed now has the person.
+    Subscribed, "subscribed", REASON_SUBSCRIBED;
+    /// The person is not identified beyond doubt, or the registry rejected the subscription.
+    NotSubscribed, "not_subscribed", REASON_NOT_SUBSCRIBED;
     /// The row is hidden or ragged, or a cell was not read as written.
     Remark, "remark", REASON_REMARK;
 }

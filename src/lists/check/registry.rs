@@ -1,12 +1,13 @@
 //! The calls that a check makes. Tests replace the cluster with a registry in memory.
 
 use dancu_client::Client;
+use dancu_domain::outcome::Caveats;
 use dancu_proto::registry::{
     Consistency, ExplainRequest, ExplainStep, FindPersonsRequest, FindPersonsResponse, ReadOptions,
-    RequestContext, Subject, SubjectResult,
+    RequestContext, Subject, SubjectResult, Subscription, SubscriptionResult,
 };
-use dancu_ui::Failure;
 use dancu_ui::language::Message;
+use dancu_ui::{Failure, time};
 use futures::future::BoxFuture;
 use prost::Message as _;
 use tonic::Code;
@@ -35,6 +36,13 @@ pub trait Registry: Send + Sync {
 
     /// Verifies 1 to 1,000 subjects, and returns one result for each.
     fn verify(&self, subjects: Vec<Subject>) -> Response<'_, Vec<SubjectResult>>;
+
+    /// Subscribes to 1 to 1,000 people, and returns one result for each.
+    fn subscribe<'r>(
+        &'r self,
+        feed: &'r str,
+        asked: Vec<Subscription>,
+    ) -> Response<'r, Vec<SubscriptionResult>>;
 
     /// Reads one page of a search by name.
     fn find(&self, request: FindPersonsRequest) -> Response<'_, Result<FindPersonsResponse, Refusal>>;
@@ -77,13 +85,25 @@ impl Registry for Cluster {
 
     fn verify(&self, subjects: Vec<Subject>) -> Response<'_, Vec<SubjectResult>> {
         Box::pin(async move {
-            let count = subjects.len();
-            let results = self.client.batch_verify(subjects, self.options).await?.results;
-            if results.len() != count {
+            let mut results = self.client.batch_verify(subjects.clone(), self.options).await?.results;
+            if results.len() != subjects.len() {
                 return Err(Failure::fault("the node did not return one result for each person"));
+            }
+            for (subject, result) in subjects.iter().zip(&mut results).filter(|(_, it)| it.outcome == 0) {
+                // A node of an earlier release sends no caveats.
+                result.caveats =
+                    Caveats::NONE.claims(&subject.claims, &result.verdicts, None, time::today()).list();
             }
             Ok(results)
         })
+    }
+
+    fn subscribe<'r>(
+        &'r self,
+        feed: &'r str,
+        asked: Vec<Subscription>,
+    ) -> Response<'r, Vec<SubscriptionResult>> {
+        Box::pin(async move { Ok(self.client.subscribe(feed, asked).await?.results) })
     }
 
     fn find(&self, request: FindPersonsRequest) -> Response<'_, Result<FindPersonsResponse, Refusal>> {

@@ -1,6 +1,7 @@
 //! Makes the calls for a batch of rows. Each round asks the next question of all rows in one call, so a batch of correct rows with
 //! personal ids takes one call, and one more if it has numbers of documents.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use dancu_proto::registry::{Subject, SubjectResult};
@@ -14,6 +15,7 @@ use super::namesakes::Searches;
 use super::reason::Reason;
 use super::registry::Registry;
 use super::repeats::{Kind, Repeats};
+use super::subscriptions::{self, Subscriber};
 use crate::import::{Reader, Row, exclude_each_other};
 use crate::messages::with_field;
 
@@ -35,6 +37,8 @@ pub struct Verifier {
     pub repeats: Repeats,
     /// The state of the searches by name.
     pub searches: Searches,
+    /// Set if the check also subscribes.
+    pub subscriber: Option<Subscriber>,
 }
 
 impl Verifier {
@@ -44,11 +48,11 @@ impl Verifier {
     /// If no node responds, or the agency is not authorized to verify.
     pub async fn findings(&self, rows: Vec<Row>, is_careful: bool) -> Result<Vec<Finding>, Failure> {
         let (mut cases, mut findings) = (Vec::with_capacity(rows.len()), Vec::with_capacity(rows.len()));
-        for row in rows {
-            match self.reader.read(&row) {
+        for row in &rows {
+            match self.reader.read(row) {
                 Ok(readings) => cases.extend(readings.into_iter().map(|reading| {
                     let repeats = self.repeats.of(row.line(), reading.index);
-                    Case::new(&row, reading, repeats, &self.access, is_careful)
+                    Case::new(row, reading, repeats, &self.access, is_careful)
                 })),
                 Err(reject) => {
                     let note = with_field(&reject.field, reject.message());
@@ -77,6 +81,8 @@ impl Verifier {
         for (at, result) in self.ask(questions).await? {
             cases[at].finding.token = result.resolution.unwrap_or_default().token;
         }
+        let identified = cases.iter().filter(|case| self.subscriber.is_some() && case.reading.index == 0);
+        let identities = identified.filter_map(|case| Some((case.finding.line, case.identity()?))).collect();
         let mut cases = cases.into_iter().peekable();
         while let Some(first) = cases.next() {
             let line = first.finding.line;
@@ -84,7 +90,42 @@ impl Verifier {
             findings.push(self.conclude(line, std::iter::once(first).chain(others).collect()));
         }
         findings.sort_by_key(|finding| finding.line);
+        if let Some(subscriber) = &self.subscriber {
+            self.subscribe(subscriber, &rows, identities, &mut findings).await?;
+        }
         Ok(findings)
+    }
+
+    /// Subscribes to the first person of each row. `identities` are by line.
+    async fn subscribe(
+        &self,
+        subscriber: &Subscriber,
+        rows: &[Row],
+        mut identities: BTreeMap<u64, Subject>,
+        findings: &mut [Finding],
+    ) -> Result<(), Failure> {
+        let rows: BTreeMap<u64, &Row> = rows.iter().map(|row| (row.line(), row)).collect();
+        let (mut lines, mut asked) = (Vec::new(), Vec::new());
+        for (finding, row) in findings.iter().filter_map(|finding| Some((finding, rows.get(&finding.line)?)))
+        {
+            let reference = subscriber.reference(&self.reader, row)?;
+            if let Some(subscription) =
+                subscriber.subscription(finding, reference, identities.remove(&finding.line))
+            {
+                lines.push(finding.line);
+                asked.push(subscription);
+            }
+        }
+        let results = if asked.is_empty() {
+            Vec::new()
+        } else {
+            self.registry.subscribe(&subscriber.feed, asked).await?
+        };
+        let results: BTreeMap<u64, _> = lines.into_iter().zip(results).collect();
+        for finding in findings {
+            subscriptions::note(finding, results.get(&finding.line));
+        }
+        Ok(())
     }
 
     /// The finding for a row, from the cases of its people.

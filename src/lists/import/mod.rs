@@ -101,7 +101,7 @@ pub use self::source::Source;
 pub use self::tally::{Tally, progress_bar};
 pub use self::unnumbered::Unnumbered;
 use self::update::{Update, UpdateMode};
-pub use self::values::typed::{address, typed};
+pub use self::values::typed::{address, typed, typed_date};
 use crate::m;
 use dancu_client::{Client, request_id};
 pub use dancu_domain::units::is_called;

@@ -225,7 +225,7 @@ impl Replica {
         tokio::spawn(supervise(Arc::downgrade(self), self.fault.clone()));
         identify::start(self);
         retention::start(self, config.history.retention_ms);
-        crate::tasks::resident_index::start(self);
+        crate::tasks::indexes::start(self);
         trimming::start(self, config);
         archiving::start(self);
         scrub::start(self, config);

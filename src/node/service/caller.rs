@@ -97,6 +97,7 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
     ("ChangeRequests", RequiredRole::Writers, &["SubmitChangeRequest", "DecideChangeRequest"]),
     ("ChangeRequests", RequiredRole::Agencies, &["GetChangeRequest", "ListChangeRequests"]),
     ("Residents", RequiredRole::Agencies, &["ListResidents"]),
+    ("Subscriptions", RequiredRole::Writers, &["Subscribe", "Unsubscribe"]),
     ("Consent", RequiredRole::Writers, &["Grant", "Withdraw"]),
     ("Consent", RequiredRole::Agencies, &["Check", "List"]),
     (

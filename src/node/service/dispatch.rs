@@ -50,7 +50,7 @@ pub(super) const WRITE_STREAM: &str = "PopulationRegistry/WriteStream";
 /// Metrics count each message of this stream.
 pub(super) const FOLLOW: &str = "ChangeFeed/Follow";
 /// Methods that read many people. Statistics do so in the background, and the others in `Call::run_batch`.
-pub(super) const BATCHES: [&str; 9] = [
+pub(super) const BATCHES: [&str; 10] = [
     "ChangeRequests/ListChangeRequests",
     "DataAccess/ReadHousehold",
     "PopulationRegistry/BatchReadPersons",
@@ -59,6 +59,7 @@ pub(super) const BATCHES: [&str; 9] = [
     "Residents/ListResidents",
     "Statistics/CountEvents",
     "Statistics/CountPopulation",
+    "Subscriptions/Subscribe",
     "Verification/BatchVerify",
 ];
 
@@ -290,7 +291,7 @@ pub(super) fn identify(context: &RequestContext, agency_id: &str, correlated: bo
         return;
     }
     let request_id = Some(context.request_id.as_str()).filter(|id| !id.is_empty());
-    let new = if correlated || request_id.is_some() { None } else { Some(new_correlation()) };
+    let new = if correlated || request_id.is_some() { None } else { Some(random_id()) };
     let correlation_id = new.as_deref().or(request_id).filter(|_| !correlated);
     // Record all fields at once, because a span reformats its fields every time one is recorded.
     tracing::record_all!(span, request_id, agency_id, correlation_id);
@@ -301,8 +302,9 @@ pub(super) fn part_span(stream: &Span) -> Span {
     tracing::debug_span!(parent: stream, "part", request_id = Empty, agency_id = Empty)
 }
 
-#[expect(clippy::disallowed_methods, reason = "an id for this node's log, never replicated")]
-fn new_correlation() -> String {
+/// An id for a request that has none.
+#[expect(clippy::disallowed_methods, reason = "no decision depends on its value")]
+pub(super) fn random_id() -> String {
     // A pseudo-random number: a UUID would cost a system call for each read.
     format!("{:032x}", rand::random::<u128>())
 }

@@ -193,6 +193,14 @@ impl Lookup {
         Ok(())
     }
 
+    /// Counts the people so far toward the officer's daily limits, before the call does something that it cannot take back.
+    ///
+    /// # Errors
+    /// `QUOTA`.
+    pub async fn count_people_now(&self) -> Result<(), Status> {
+        self.count_people(false).await
+    }
+
     /// Waits for a disk read. If it is slow, the audit log stops waiting for this lookup, so that other responses are not delayed.
     ///
     /// # Errors

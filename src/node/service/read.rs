@@ -5,6 +5,7 @@
 mod communes;
 mod counts;
 mod directory;
+mod feeds;
 mod fetch;
 mod past;
 mod records;
@@ -21,8 +22,8 @@ pub(super) use self::records::Changes;
 use self::records::Records;
 pub(super) use self::shown::shown;
 use dancu_domain::command::Alias;
-use dancu_domain::feed::Sight;
 use dancu_domain::fields::Fields;
+use dancu_domain::outcome::Caveats;
 use dancu_domain::policy::Licence;
 use dancu_domain::protection::Veil;
 use dancu_domain::{matching, validate};
@@ -38,7 +39,7 @@ use dancu_runtime::machine::now_ms;
 use super::access_record::AccessRecordBuilder;
 use super::status;
 use super::uncounted::Uncounted;
-use crate::raft::{AsOf, Fault, NameCursor, ReadError, ReadMode, Reading, Resolved, ScanLimit, StateView};
+use crate::raft::{AsOf, Fault, NameCursor, ReadError, ReadMode, Reading, Resolved, StateView};
 use dancu_store::testing::defect::{self, Defect};
 
 /// A consistent view of local state at the requested position. It adds every person that it finds to the audit record, and it is
@@ -73,6 +74,8 @@ pub(super) struct ResolvedPerson {
     pub resolution: KeyResolution,
     /// The person's current standing, even if the record is an earlier version.
     pub standing: Standing,
+    /// The record that the key identified before any merge.
+    pub identified: u64,
 }
 
 /// Returns the read mode that a request's options specify. The default is linearizable.
@@ -171,6 +174,11 @@ impl LicensedView {
     /// The caller's permissions.
     pub fn licence(&self) -> &Licence {
         &self.licence
+    }
+
+    /// The caveats of every response from this view.
+    pub fn caveats(&self) -> Caveats {
+        Caveats::of_read(self.served, self.staleness_bound_ms)
     }
 
     /// The registry's revision that this view reads at.
@@ -475,7 +483,7 @@ impl LicensedView {
         let identified = if is_merged { resolution.merged_from } else { person.uid };
         resolution.token = self.state.policies().token(identified, &self.licence);
         resolution.merged_from = self.licence.known(resolution.merged_from);
-        Ok(Ok(ResolvedPerson { standing: self.standing(&person)?, person, resolution }))
+        Ok(Ok(ResolvedPerson { standing: self.standing(&person)?, person, resolution, identified }))
     }
 
     /// Resolves a key regardless of where the person lives. An unknown token is rejected with `PERSON_NOT_FOUND`.
@@ -544,68 +552,6 @@ impl LicensedView {
             }
             Resolved::Ambiguous => Err(ambiguous(key, field)),
         })
-    }
-}
-
-/// Reads for feeds. These do not add people to the access record; [`LicensedView::record_shown_person`] does.
-impl LicensedView {
-    /// See [`StateView::changes_after`].
-    ///
-    /// # Errors
-    /// See [`ReadError`].
-    pub fn changes_after(&self, revision: u64, limit: ScanLimit) -> Result<Changes, ReadError> {
-        self.state.changes_after(revision, limit)
-    }
-
-    /// See [`StateView::people_from`], as of a revision.
-    ///
-    /// # Errors
-    /// See [`ReadError`].
-    pub fn people_as_of(
-        &self,
-        revision: u64,
-        uid: u64,
-        limit: ScanLimit,
-    ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
-        self.state.clone().at(AsOf::Revision(revision))?.people_from(uid, limit)
-    }
-
-    /// See [`StateView::consenting_from`].
-    ///
-    /// # Errors
-    /// See [`ReadError`].
-    pub fn consenting_from(
-        &self,
-        uid: u64,
-        limit: ScanLimit,
-        is_wanted: impl Fn(&ConsentRecord) -> bool,
-    ) -> Result<(Vec<u64>, Option<u64>), ReadError> {
-        self.state.consenting_from(uid, limit, is_wanted)
-    }
-
-    /// See [`StateView::deleted_consents_until_ms`].
-    ///
-    /// # Errors
-    /// See [`ReadError`].
-    pub fn deleted_consents_until_ms(&self) -> Result<u64, ReadError> {
-        self.state.deleted_consents_until_ms()
-    }
-
-    /// Index and time of the last log entry of this view.
-    pub fn log_position(&self) -> (u64, u64) {
-        self.state.log_position()
-    }
-}
-
-impl Sight for LicensedView {
-    type Error = ReadError;
-
-    fn person(&self, uid: u64) -> Result<Option<PersonRow>, ReadError> {
-        self.state.person(uid)
-    }
-
-    fn consents(&self, uid: u64) -> Result<Vec<ConsentRecord>, ReadError> {
-        self.state.consents_of(uid)
     }
 }
 

@@ -19,8 +19,8 @@
 //! | `audit_copies` | serving audit logs to other nodes, and the lost parts of those of former members |
 //! | `receipts` | the key with which this node signs receipts for verification results |
 //! | `retention` | proposing the deletion of old record versions |
-//! | `expiry` | proposing the deletion of guess budgets, consents and change requests |
-//! | `resident_index` | indexing the residents of records that predate cluster version 5 |
+//! | `expiry` | proposing the deletion of guess budgets, consents, subscriptions and change requests |
+//! | `indexes` | indexing the residents and consents that predate their indexes |
 //! | `encryption` | rewriting files with the active data key |
 //! | `scrub` | a slow scan for corrupt table files |
 //! | `memory` | the gauges of the caches, and rechecking the projection |
@@ -44,10 +44,10 @@ pub(crate) mod draining;
 pub(crate) mod encryption;
 pub(crate) mod expiry;
 pub(crate) mod fencing;
+pub(crate) mod indexes;
 pub(crate) mod memory;
 pub(crate) mod receipts;
 pub mod recovery;
-pub(crate) mod resident_index;
 pub mod restoration;
 pub(crate) mod retention;
 pub(crate) mod scrub;

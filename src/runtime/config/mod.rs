@@ -248,8 +248,8 @@ sections! {
         /// The log, `dancu cluster status` and the console report low disk space when less than this percentage of the data
         /// directory's disk is free. Default: 10.
         low_disk_percent: u32 = 10 => 1..=99,
-        /// How long a consent is retained after its original end, and a change request after it was closed, in days. The
-        /// longest period among the voters applies. 0 retains them forever. Default: 0.
+        /// How long a consent is retained after its original end, a subscription after its end, and a change request after it was
+        /// closed, in days. The longest period among the voters applies. 0 retains them forever. Default: 0.
         closed_retention_days: u64 = 0 => 0..=36_500,
     }
 

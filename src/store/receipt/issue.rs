@@ -1,10 +1,9 @@
 //! Builds and signs a receipt. An [`Issuer`] exists before the read, an [`Unsigned`] receipt after it, and the signature comes
 //! last, because it covers the position of the audit record.
 
-use dancu_domain::date::day_in_viet_nam;
 use dancu_domain::level;
 use dancu_proto::json::word;
-use dancu_proto::registry::{Receipt, ResponseMeta};
+use dancu_proto::registry::{Caveat, Receipt, ResponseMeta, VerificationOutcome};
 use dancu_sha256::{Sha256, hex};
 use serde_json::json;
 
@@ -30,13 +29,13 @@ pub enum NotIssued {
     NoRandomness,
 }
 
-/// Returns the newest receipt version that all nodes of a cluster version can verify.
+/// Returns the newest receipt version that all nodes of a cluster version can verify, apart from the one for outcomes.
 ///
 /// # Errors
 /// If that version cannot attest the method.
 pub fn version_for(method: &str, cluster_version: u32) -> Result<u32, NotIssued> {
     match cluster_version {
-        level::VERSION_4.. => Ok(VERSION),
+        level::VERSION_4.. => Ok(3),
         current if method != VERIFY => Err(NotIssued::ClusterVersion { current }),
         0 => Ok(1),
         _ => Ok(2),
@@ -77,10 +76,13 @@ impl Issuer {
     /// See [`NotIssued`].
     pub fn attest(self, statement: Statement<'_>, cluster_version: u32) -> Result<Unsigned, NotIssued> {
         let Self { signer, method, agency, procedure, request_sha256 } = self;
-        let version = version_for(method, cluster_version)?;
+        // The receipts of reads keep their version, which more programs can verify.
+        let has_outcome =
+            cluster_version >= level::VERSION_6 && statement.outcome != VerificationOutcome::Unspecified;
+        let version = if has_outcome { VERSION } else { version_for(method, cluster_version)? };
         let absent = ResponseMeta::default();
         let meta = statement.meta.unwrap_or(&absent);
-        let caveats = statement.caveats_on(day_in_viet_nam(signer.time_ms));
+        let caveats = statement.caveats.iter().filter_map(|it| Caveat::try_from(*it).ok());
         let mut disclosures = Vec::new();
         let mut disclose = |name: &str, value| {
             let disclosure = disclosure::salted(random().map_err(|_| NotIssued::NoRandomness)?, name, value);
@@ -100,7 +102,8 @@ impl Issuer {
             verdicts.push(Disclosed { attribute, verdict, strength, precision, under_review, hashes });
         }
         let mut values = Vec::new();
-        for (name, value) in statement.values {
+        // Programs that verify the earlier versions of `Verify` expect no further values.
+        for (name, value) in statement.values.into_iter().filter(|_| has_outcome || method != VERIFY) {
             hashes.push(disclose(&name, value)?);
             values.push(name);
         }
@@ -125,7 +128,8 @@ impl Issuer {
             standing: since_version_3(word(statement.standing)),
             other_standing: word(statement.other_standing).to_owned(),
             result: statement.result.to_owned(),
-            caveats: if version >= 3 { caveats } else { Vec::new() },
+            caveats: if version >= 3 { caveats.map(|it| word(it).to_owned()).collect() } else { Vec::new() },
+            outcome: if has_outcome { word(statement.outcome).to_owned() } else { String::new() },
             all_match: statement.all_match,
             verdicts,
             values,

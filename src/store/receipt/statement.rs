@@ -1,18 +1,18 @@
 //! What a receipt states for each method that can return one. [`Attestable`] is the only part of receipts that differs between
 //! methods.
 
+use dancu_domain::outcome::Caveats;
 use dancu_proto::json::word;
-use dancu_proto::registry::claim::Value as Claimed;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AttributeSet, AttributeVerdict, Claim, Consistency, HouseholdRole, IdentifierLink, KeyResolution,
-    PartialDate, Person, PersonField, PersonKey, ReadAttributeSetRequest, ReadAttributeSetResponse,
-    ReadHouseholdRequest, ReadHouseholdResponse, ReadPersonAttributesRequest, ReadPersonAttributesResponse,
-    Receipt, RequestContext, ResponseMeta, Standing, VerifyCredentialRequest, VerifyCredentialResponse,
-    VerifyHouseholdRequest, VerifyHouseholdResponse, VerifyIdentifierLinkRequest,
+    AttributeSet, AttributeVerdict, Caveat, Claim, HouseholdRole, IdentifierLink, KeyResolution, Person,
+    PersonField, PersonKey, ReadAttributeSetRequest, ReadAttributeSetResponse, ReadHouseholdRequest,
+    ReadHouseholdResponse, ReadPersonAttributesRequest, ReadPersonAttributesResponse, Receipt,
+    RequestContext, ResponseMeta, Standing, VerificationOutcome, VerifyCredentialRequest,
+    VerifyCredentialResponse, VerifyHouseholdRequest, VerifyHouseholdResponse, VerifyIdentifierLinkRequest,
     VerifyIdentifierLinkResponse, VerifyRequest, VerifyResponse,
 };
-use dancu_receipt::{DOCUMENT_NOT_CHECKED, ID_CANCELLED, OTHER_DATE, PAST_STATE, UNDER_REVIEW, VERIFY};
+use dancu_receipt::{UNDER_REVIEW, VERIFY};
 use serde_json::{Map, Value, json};
 
 /// The parts of a request and its response that a receipt attests.
@@ -27,34 +27,13 @@ pub struct Statement<'a> {
     pub all_match: bool,
     pub standing: Standing,
     pub other_standing: Standing,
-    /// The outcome besides the verdicts; empty if the method has none.
+    /// The result besides the verdicts; empty if the method has none.
     pub result: &'static str,
-    /// The limits of the result.
-    pub caveats: Vec<String>,
-    /// The date for which a document was checked.
-    pub on: Option<PartialDate>,
+    /// UNSPECIFIED for a read.
+    pub outcome: VerificationOutcome,
+    pub caveats: Vec<i32>,
     /// All other values, by name. Each becomes one disclosure.
     pub values: Vec<(String, Value)>,
-}
-
-impl Statement<'_> {
-    /// All limits of the result, for a receipt that is issued `today`.
-    pub fn caveats_on(&self, today: PartialDate) -> Vec<String> {
-        let dates = self.claims.iter().filter_map(|claim| match &claim.value {
-            Some(Claimed::Age(age)) => age.on,
-            _ => claim.on,
-        });
-        let other_date = dates.chain(self.on).any(|on| on != today).then(|| OTHER_DATE.to_owned());
-        let is_past = self.meta.is_some_and(|meta| meta.consistency_served() == Consistency::AsOf);
-        let disputed = self.verdicts.iter().any(|it| it.under_review).then(|| UNDER_REVIEW.to_owned());
-        self.caveats
-            .iter()
-            .cloned()
-            .chain(other_date)
-            .chain(is_past.then(|| PAST_STATE.to_owned()))
-            .chain(disputed)
-            .collect()
-    }
 }
 
 /// A request that can ask for a receipt.
@@ -108,9 +87,12 @@ attestable! {
 
 fn claims<'a>(request: &'a VerifyRequest, response: &'a VerifyResponse) -> Statement<'a> {
     let subject = request.subject.as_ref();
-    let by_document = subject.is_some_and(|it| !it.card_qr.is_empty() || is_document(it.key.as_ref()));
+    let card = subject.and_then(|subject| dancu_domain::card::parse(&subject.card_qr, "").ok());
+    let issued_on = card.map(|card| named("issued_on", card.issued_on));
     Statement {
-        caveats: caveats(is_cancelled(response.resolution.as_ref()), by_document),
+        values: Vec::from_iter(issued_on),
+        outcome: response.outcome(),
+        caveats: response.caveats.clone(),
         subject: subject.and_then(|subject| subject.key.clone()),
         claims: subject.map(|subject| subject.claims.as_slice()).unwrap_or_default(),
         verdicts: &response.verdicts,
@@ -127,7 +109,8 @@ fn link(
         subject: Some(Key::PersonalId(request.personal_id.clone()).into()),
         all_match: response.link() == IdentifierLink::Linked,
         result: word(response.link()),
-        caveats: caveats(is_cancelled(response.resolution.as_ref()), false),
+        outcome: response.outcome(),
+        caveats: response.caveats.clone(),
         values: vec![named("old_id_number", &request.old_id_number)],
         ..Statement::default()
     }
@@ -143,8 +126,8 @@ fn credential<'a>(
         verdicts: &response.holder_verdicts,
         all_match: response.all_match,
         result: word(response.verdict()),
-        on: request.on,
-        caveats: caveats(is_cancelled(response.resolution.as_ref()), false),
+        outcome: response.outcome(),
+        caveats: response.caveats.clone(),
         values: [
             named("on", request.on),
             named("issued_on", request.issued_on),
@@ -174,10 +157,8 @@ fn shared_household(
         all_match: response.all_match,
         other_standing: response.other_standing(),
         result: word(response.same_household()),
-        caveats: caveats(
-            response.cancelled,
-            is_document(request.person.as_ref()) || is_document(request.other.as_ref()),
-        ),
+        outcome: response.outcome(),
+        caveats: response.caveats.clone(),
         values: std::iter::once(named("other", &request.other)).chain(roles).collect(),
         ..Statement::default()
     }
@@ -188,7 +169,7 @@ fn attributes(
     response: &ReadPersonAttributesResponse,
 ) -> Statement<'static> {
     let values = field_values(request.fields(), response.person.as_ref());
-    read_of_person(request.key.as_ref(), response.resolution.as_ref(), values)
+    read(request.key.as_ref(), response.meta.as_ref(), response.resolution.as_ref(), values)
 }
 
 fn attribute_set(
@@ -197,7 +178,7 @@ fn attribute_set(
 ) -> Statement<'static> {
     let fields = response.set.iter().flat_map(AttributeSet::fields);
     let values = field_values(fields, response.person.as_ref());
-    read_of_person(request.key.as_ref(), response.resolution.as_ref(), values)
+    read(request.key.as_ref(), response.meta.as_ref(), response.resolution.as_ref(), values)
 }
 
 fn household(request: &ReadHouseholdRequest, response: &ReadHouseholdResponse) -> Statement<'static> {
@@ -205,38 +186,25 @@ fn household(request: &ReadHouseholdRequest, response: &ReadHouseholdResponse) -
     let members =
         response.members.iter().enumerate().map(|(i, member)| named(&format!("members[{i}]"), member));
     let values = std::iter::once(number).chain(members).collect();
-    read(request.key.as_ref(), response.cancelled, values)
+    let resolution = KeyResolution { cancelled: response.cancelled, ..KeyResolution::default() };
+    read(request.key.as_ref(), response.meta.as_ref(), Some(&resolution), values)
 }
 
-fn read_of_person(
+/// A read has no outcome, and its response no caveats.
+fn read(
     key: Option<&PersonKey>,
+    meta: Option<&ResponseMeta>,
     resolution: Option<&KeyResolution>,
-    values: Vec<(String, Value)>,
+    mut values: Vec<(String, Value)>,
 ) -> Statement<'static> {
-    let mut statement = read(key, is_cancelled(resolution), values);
-    if let Some(fields) = resolution.map(|it| &it.under_review).filter(|fields| !fields.is_empty()) {
-        statement.caveats.push(UNDER_REVIEW.to_owned());
-        statement.values.push(named(UNDER_REVIEW, fields));
-    }
-    statement
-}
-
-fn read(key: Option<&PersonKey>, cancelled: bool, values: Vec<(String, Value)>) -> Statement<'static> {
-    let caveats = caveats(cancelled, is_document(key));
-    Statement { subject: key.cloned(), caveats, values, ..Statement::default() }
-}
-
-fn caveats(cancelled: bool, by_document: bool) -> Vec<String> {
-    let all = [cancelled.then_some(ID_CANCELLED), by_document.then_some(DOCUMENT_NOT_CHECKED)];
-    all.into_iter().flatten().map(str::to_owned).collect()
-}
-
-fn is_cancelled(resolution: Option<&KeyResolution>) -> bool {
-    resolution.is_some_and(|resolution| resolution.cancelled)
-}
-
-fn is_document(key: Option<&PersonKey>) -> bool {
-    matches!(key, Some(PersonKey { key: Some(Key::Credential(_)) }))
+    let disputed = resolution.map(|it| &it.under_review).filter(|fields| !fields.is_empty());
+    values.extend(disputed.map(|fields| named(UNDER_REVIEW, fields)));
+    let caveats = meta
+        .map_or(Caveats::NONE, |meta| Caveats::of_read(meta.consistency_served(), meta.staleness_bound_ms))
+        .with(Caveat::IdCancelled, resolution.is_some_and(|it| it.cancelled))
+        .with(Caveat::DocumentNotChecked, matches!(key, Some(PersonKey { key: Some(Key::Credential(_)) })))
+        .with(Caveat::UnderReview, disputed.is_some());
+    Statement { subject: key.cloned(), caveats: caveats.list(), values, ..Statement::default() }
 }
 
 /// The fields of a record in their JSON form. A requested field without a value is null.

@@ -1,9 +1,9 @@
-//! Counts what the current thread does with rows, so that tests can bound the cost of a write.
+//! Counts what the current thread does with rows, so that tests can bound the cost of a write or a read.
 
 use std::cell::Cell;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Counts {
+pub struct Counts {
     /// Lookups of a row, in the row cache or in RocksDB.
     pub lookups: usize,
     /// Rows that an iterator has returned.
@@ -28,7 +28,7 @@ pub(crate) fn add(count: fn(&mut Counts) -> &mut usize) {
 }
 
 /// The counts of `work`.
-pub(crate) fn of(work: impl FnOnce()) -> Counts {
+pub fn of(work: impl FnOnce()) -> Counts {
     COUNTS.take();
     work();
     COUNTS.take()

@@ -1,8 +1,8 @@
 //! Test hooks inside the product: failpoints, injected bugs, and a simulated network and disk. Production code calls only the hooks
 //! for failpoints and injected bugs. In a production build, those hooks do nothing.
 
-#[cfg(test)]
-pub(crate) mod counts;
+#[cfg(any(test, feature = "test-util"))]
+pub mod counts;
 pub mod defect;
 pub mod failpoint;
 #[cfg(any(test, feature = "test-util"))]

@@ -7,7 +7,8 @@ use dancu_client::Client;
 use dancu_domain::access;
 use dancu_messages::api;
 use dancu_proto::registry::{
-    AccessRecord, AccessedPerson, DisclosedAccess, Operation, Procedure, ReadPoliciesResponse, RequestContext,
+    AccessRecord, AccessedPerson, DisclosedAccess, DisclosedSubscription, Operation, Procedure,
+    ReadPoliciesResponse, RequestContext,
 };
 
 use super::writes;
@@ -158,6 +159,17 @@ impl AccessInWords {
     }
 }
 
+/// Describes a subscription to the person concerned.
+pub fn subscription(of: &DisclosedSubscription) -> String {
+    let agency = if of.agency_name.is_empty() {
+        of.agency_id.clone()
+    } else {
+        format!("{} ({})", of.agency_name, of.agency_id)
+    };
+    let (from, until) = (time::local_date(of.since_ms), time::local_date(of.until_ms.saturating_sub(1)));
+    localize(m::AuditSubscription { agency, purpose: &of.purpose, from, until })
+}
+
 /// Describes what a method reveals about a person. Used when the audit record lists neither fields nor a result.
 pub fn shown_by(method: &str) -> &'static str {
     match method {
@@ -167,6 +179,7 @@ pub fn shown_by(method: &str) -> &'static str {
         "PopulationRegistry/ReadPersonHistory" => tr(m::AUDIT_SAW_HISTORY),
         "Credentials/ReadCredentials" => tr(m::AUDIT_SAW_CREDENTIALS),
         "EidAccount/ReadEid" | "EidAccount/UseEid" => tr(m::AUDIT_SAW_EID),
+        "ChangeFeed/Follow" => tr(m::AUDIT_SAW_NEWS),
         "Consent/Check" | "Consent/List" => tr(m::AUDIT_SAW_CONSENTS),
         "Audit/AccessHistory" | "Audit/DiscloseAccesses" | "Audit/Query" | "Audit/ProveInclusion" => {
             tr(m::AUDIT_SAW_ACCESSES)

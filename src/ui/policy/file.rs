@@ -203,7 +203,7 @@ pub fn fields(words: &[String], at: &str, sensitive: bool) -> Result<Vec<i32>, F
 /// Parses operation names. The wildcard `*` excludes the operations that earlier versions do not know and that few agencies
 /// need: `statistics` reveals small groups of people across the country, `disclose_accesses` reveals what other agencies
 /// requested about a person, `token` is for agencies that work without personal ids, and `protect` and `see_protected` concern
-/// people at risk. The operations for communes and change requests must be listed too.
+/// people at risk. The operations for communes, change requests and subscriptions must be listed too.
 pub fn operations(words: &[String], at: &str) -> Result<Vec<i32>, Failure> {
     // These are the operations of the first release. All later ones must be listed.
     numbers(words, at, |operation: Operation| operation <= Operation::Eid)

@@ -194,6 +194,7 @@ fn describe_operation(operation: Operation) -> Option<Text> {
         Operation::Review => m::POLICY_OPERATION_REVIEW,
         Operation::Approve => m::POLICY_OPERATION_APPROVE,
         Operation::ListResidents => m::POLICY_OPERATION_LIST_RESIDENTS,
+        Operation::Subscribe => m::POLICY_OPERATION_SUBSCRIBE,
         Operation::Annulment => m::POLICY_OPERATION_ANNULMENT,
     })
 }
@@ -219,7 +220,7 @@ mod tests {
             "legal basis: law, contract\n",
             "may verify: full name (also without diacritics), birth date, gender",
             "verifications require: a living person with an active record\n",
-            "may also: check documents; report suspected errors\n",
+            "may also: check documents; report suspected errors; subscribe to verified people\n",
         ] {
             assert!(english.contains(part), "{english}");
         }

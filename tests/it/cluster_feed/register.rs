@@ -171,7 +171,7 @@ impl Register {
     }
 }
 
-fn lives_here(person: &Person) -> bool {
+pub fn lives_here(person: &Person) -> bool {
     // The events give a stay no last day, so one that has it has ended.
     let temporary = person
         .temporary_residences

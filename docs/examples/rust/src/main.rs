@@ -44,15 +44,14 @@ async fn main() -> Result<(), Box<dyn Error>> {
         key: Some(PersonKey { key: Some(Key::PersonalId(personal_id.clone())) }),
         claims: vec![
             claim(Attribute::FullName, Value::Text("Nguyễn Thị Thúy".to_owned())),
-            claim(Attribute::BirthDate, Value::Date(PartialDate { year: 1990, month: 0, day: 0 })),
+            claim(Attribute::BirthDate, Value::Date(PartialDate { year: 1990, month: 5, day: 17 })),
         ],
         ..Subject::default()
     };
     let response = client.verify_with_receipt(subject, ReadOptions::default()).await?;
     let verdicts: Vec<&str> = response.verdicts.iter().map(|it| word(it.verdict())).collect();
     println!("verdicts: {}", verdicts.join(" "));
-    let standing = word(response.standing());
-    println!("standing: {}", if standing.is_empty() { "not disclosed" } else { standing });
+    println!("outcome: {}", word(response.outcome()));
 
     // Anyone who has the cluster's public keys can do this, offline.
     let keys = KeySet::parse(client.receipt_keys().await?.as_bytes())?;

@@ -140,14 +140,16 @@ help-unit-to = Show the units of this edition that overlap the unit
 ## dancu verify
 
 help-verify-require = Weakest match that counts: canonical ignores case, spaces and the position of the tone mark, variant also the spelling (Quí, Quý), and folded also diacritics [default: the weakest that the agency's policies permit]
-help-verify-qr = Text of the QR code on an identity card, in place of the person: verifies its name, birth date, gender and CMND number
+help-verify-qr = Text of the QR code on an identity card, in place of the person: verifies the card and its details, except the address
 help-verify-receipt = Write a signed receipt of the response to this file: see dancu receipt
 help-verify-family = Family name
 help-verify-middle = Middle name; "" for none
 help-verify-given = Given name
 help-verify-other-name = Another name
 help-verify-age-at-least = Minimum age in years, on the day of --on
-help-verify-on = The day of --age-at-least, for example 2026-01-31
+help-verify-on = The day of --age-at-least, for example 2026-01-31 [default: today]
+help-verify-reference = Your own name for the person in the feed of --subscribe, such as a customer number
+help-verify-strict = Exit with 0 only if the outcome is CONFIRMED
 help-verify-gender = Gender
 help-verify-personal-id = Active personal ID, 12 digits
 help-verify-old-id-number = One of the CMND numbers, 9 digits

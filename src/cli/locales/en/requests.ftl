@@ -39,4 +39,3 @@ column-due = due
 column-submitter = from
 event-check-needs-approval = it needs a second officer's approval: send it with --propose
 verify-under-review = UNDER REVIEW
-verify-under-review-notice = the person's commune is reviewing a report that a recorded value is wrong, so the result may change

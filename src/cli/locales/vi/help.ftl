@@ -139,14 +139,16 @@ help-unit-to = Xem các đơn vị của danh mục này có phần chung với 
 ## dancu verify
 
 help-verify-require = Mức khớp cần có: `canonical` không phân biệt chữ hoa, dấu cách và vị trí dấu thanh, `variant` bỏ qua cả cách viết (Quí, Quý), `folded` bỏ qua cả dấu [mặc định: mức thấp nhất mà chính sách của cơ quan cho phép]
-help-verify-qr = Nội dung mã QR trên thẻ căn cước, thay cho số định danh: xác minh họ tên, ngày sinh, giới tính và số CMND trong đó
+help-verify-qr = Nội dung mã QR trên thẻ căn cước, thay cho số định danh: xác minh thẻ và thông tin trên thẻ, trừ địa chỉ
 help-verify-receipt = Ghi biên nhận có chữ ký của trả lời vào tệp này: xem dancu receipt
 help-verify-family = Họ
 help-verify-middle = Chữ đệm; "" nếu không có
 help-verify-given = Tên
 help-verify-other-name = Tên gọi khác
 help-verify-age-at-least = Tuổi tối thiểu, tính vào ngày của --on
-help-verify-on = Ngày của --age-at-least, ví dụ 2026-01-31
+help-verify-on = Ngày của --age-at-least, ví dụ 2026-01-31 [mặc định: hôm nay]
+help-verify-reference = Mã riêng của cơ quan cho người này trong luồng của --subscribe, ví dụ mã khách hàng
+help-verify-strict = Chỉ trả mã thoát 0 khi kết luận là ĐÃ XÁC NHẬN
 help-verify-gender = Giới tính
 help-verify-personal-id = Số định danh còn hiệu lực, 12 chữ số
 help-verify-old-id-number = Một trong các số CMND, 9 chữ số

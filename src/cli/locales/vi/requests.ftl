@@ -39,4 +39,3 @@ column-due = hạn
 column-submitter = nơi gửi
 event-check-needs-approval = việc này cần cán bộ khác phê duyệt: hãy gửi kèm --propose
 verify-under-review = ĐANG XÁC MINH
-verify-under-review-notice = xã, phường đang xác minh một thông tin bị báo là sai, nên kết quả có thể thay đổi

@@ -57,3 +57,5 @@ reason-other-cluster = this node belongs to another cluster: tell its operator
 reason-change-request-unknown = there is no such request, or it is not for your agency
 reason-change-request-state = the request is not in a state that allows this
 reason-change-request-limit = your agency has too many open requests
+reason-subscription-limit = the feed has too many subscriptions
+reason-not-confirmed = the person was not confirmed

@@ -57,3 +57,5 @@ reason-other-cluster = nút này thuộc một cụm khác: hãy báo cho ngư�
 reason-change-request-unknown = không có yêu cầu này, hoặc yêu cầu không thuộc cơ quan của bạn
 reason-change-request-state = trạng thái của yêu cầu không cho phép thao tác này
 reason-change-request-limit = cơ quan của bạn có quá nhiều yêu cầu đang mở
+reason-subscription-limit = luồng đã có quá nhiều đăng ký theo dõi
+reason-not-confirmed = người này chưa được xác nhận

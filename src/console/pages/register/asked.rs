@@ -3,7 +3,7 @@
 use axum::response::Response;
 use dancu_proto::registry::{DiscloseAccessesResponse, ReadOptions};
 use dancu_ui::audit::Names;
-use dancu_ui::audit::words::AccessInWords;
+use dancu_ui::audit::words::{AccessInWords, subscription};
 use dancu_ui::language::{localize, tr};
 use dancu_ui::time;
 use maud::{Markup, html};
@@ -40,6 +40,7 @@ fn table(found: &DiscloseAccessesResponse) -> Markup {
     let accesses: Vec<AccessInWords> = accesses.map(|access| AccessInWords::of(access, &names)).collect();
     let headings = [time::TIME, m::COLUMN_WHO, m::COLUMN_WHAT_FOR, m::COLUMN_WHAT_WAS_SEEN];
     html! {
+        @for it in &found.subscriptions { p.sentence { (subscription(it)) } }
         @if accesses.is_empty() {
             p { (tr(m::ACCESSES_NONE)) }
         } @else {
@@ -69,7 +70,7 @@ fn purpose(access: &AccessInWords) -> String {
 
 #[cfg(test)]
 mod tests {
-    use dancu_proto::registry::{AccessRecord, DisclosedAccess, RequestContext};
+    use dancu_proto::registry::{AccessRecord, DisclosedAccess, DisclosedSubscription, RequestContext};
     use dancu_ui::language::{Language, within};
 
     use super::*;
@@ -88,8 +89,10 @@ mod tests {
             agency_name: "Ngân hàng <Một>".to_owned(),
             procedure_purpose: String::new(),
         };
-        let found = DiscloseAccessesResponse { accesses: vec![of], ..DiscloseAccessesResponse::default() };
+        let subscriptions = vec![DisclosedSubscription { agency_id: "SHOP01".into(), ..Default::default() }];
+        let found = DiscloseAccessesResponse { accesses: vec![of], subscriptions, ..Default::default() };
         let shown = within(Language::Vi, || table(&found)).into_string();
+        assert!(shown.contains("SHOP01 được báo"), "{shown}");
         assert!(shown.contains("Ngân hàng &lt;Một&gt;") && shown.contains("toàn bộ hồ sơ"), "{shown}");
         assert!(shown.contains("không nêu mục đích"), "{shown}");
         let nobody = within(Language::Vi, || table(&DiscloseAccessesResponse::default())).into_string();

@@ -3,10 +3,11 @@
 use dancu_client::{Client, ClientError};
 use dancu_domain::credential::verdict_for;
 use dancu_proto::registry::{
-    CredentialVerdict, PartialDate, Person, PersonField, PhysicalStatus, PhysicalStatusKind, Standing,
-    Verdict, VerifyCredentialRequest, VerifyCredentialResponse,
+    Caveat, CredentialVerdict, PartialDate, Person, PersonField, PhysicalStatus, PhysicalStatusKind,
+    Standing, Verdict, VerificationOutcome, VerifyCredentialRequest, VerifyCredentialResponse,
 };
 use dancu_ui::language::{localize, tr};
+use dancu_ui::outcome::Conclusion;
 use dancu_ui::{json, standing, time, words};
 use maud::{Markup, html};
 
@@ -79,6 +80,9 @@ fn state(verdict: CredentialVerdict) -> (&'static str, String) {
     }
 }
 
+const DETAILED: [Caveat; 4] =
+    [Caveat::Mismatch, Caveat::NotCompared, Caveat::NotLiving, Caveat::DocumentNotInForce];
+
 /// The registry's response about a scanned card.
 #[derive(Clone)]
 pub enum CardCheck {
@@ -99,9 +103,9 @@ impl CardCheck {
         }
     }
 
-    /// Whether the card is in force, all its details match, and its holder is alive and has an active record.
+    /// Whether the registry has confirmed the card and its holder.
     pub fn is_good(&self) -> bool {
-        matches!(self, Self::Checked(response) if response.all_match && response.standing() == Standing::Alive)
+        matches!(self, Self::Checked(response) if response.outcome() == VerificationOutcome::Confirmed)
     }
 
     /// Renders the result, with the findings against the card first.
@@ -136,11 +140,17 @@ impl CardCheck {
             Some(localize(m::CardState { state })),
             unconfirmed.map(|fields| localize(m::CardUnconfirmed { fields })),
         ];
+        // The lines above have the other caveats in more detail.
+        let mut rest = response.caveats.clone();
+        rest.retain(|it| !DETAILED.map(i32::from).contains(it));
+        let conclusion = Conclusion::of(response.outcome(), &rest);
         html! {
             div.finding.(class) {
                 @for (place, line) in lines.iter().flatten().enumerate() {
                     @if place == 0 { strong { (line) } } @else { p { (line) } }
                 }
+                p { (conclusion.title()) }
+                @for reason in conclusion.reasons() { p.sentence { (reason) } }
             }
         }
     }
@@ -148,6 +158,7 @@ impl CardCheck {
 
 #[cfg(test)]
 mod tests {
+    use dancu_domain::outcome::Caveats;
     use dancu_proto::registry::{Attribute, AttributeVerdict, Credential, CredentialStatus, CredentialType};
 
     use super::*;
@@ -178,10 +189,17 @@ mod tests {
     fn only_a_matching_card_in_force_is_shown_as_good() {
         let of_holder = |standing: Standing, verdict: CredentialVerdict, name: Verdict| {
             let attribute = Attribute::FullName.into();
+            let all_match = verdict == CredentialVerdict::InForce && name == Verdict::Match;
+            let (outcome, caveats) = match standing {
+                Standing::Unspecified => Default::default(),
+                _ => Caveats::NONE.with(Caveat::NotLiving, standing != Standing::Alive).conclude(all_match),
+            };
             let response = VerifyCredentialResponse {
+                outcome,
+                caveats,
                 verdict: verdict.into(),
                 standing: standing.into(),
-                all_match: verdict == CredentialVerdict::InForce && name == Verdict::Match,
+                all_match,
                 holder_verdicts: vec![AttributeVerdict {
                     attribute,
                     verdict: name.into(),
@@ -194,7 +212,18 @@ mod tests {
         let notice = |verdict, name| of_holder(Standing::Alive, verdict, name);
         let in_force = |standing| of_holder(standing, CredentialVerdict::InForce, Verdict::Match);
         assert!(notice(CredentialVerdict::InForce, Verdict::Match).contains("finding good"));
+        let (outcome, caveats) = Caveats::NONE.with(Caveat::UnderReview, true).conclude(true);
+        let (verdict, standing) = (CredentialVerdict::InForce.into(), Standing::Alive.into());
+        let disputed = VerifyCredentialResponse {
+            outcome,
+            caveats,
+            verdict,
+            standing,
+            all_match: true,
+            ..Default::default()
+        };
         for (page, expected) in [
+            (CardCheck::Checked(disputed.into()).notice().into_string(), "is reviewing a report"),
             (notice(CredentialVerdict::Replaced, Verdict::Match), "NOT in force: replaced"),
             (notice(CredentialVerdict::InForce, Verdict::NoMatch), "bad\"><strong>The scanned card DIFFERS"),
             (notice(CredentialVerdict::InForce, Verdict::NotPermitted), "not confirm these details"),

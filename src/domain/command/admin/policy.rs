@@ -21,9 +21,10 @@ use crate::command::annul;
 use crate::command::rules::checks;
 use crate::command::transaction::context::CommandContext;
 use crate::command::transaction::drafts::Drafts;
+use crate::command::transaction::rosters::Rosters;
 use crate::command::view::{Counters, Decision, Effect, Step, Stop, View, decision};
 use crate::feed::with_first_revision;
-use crate::level::{CHANGES, VERSION_4};
+use crate::level::{CHANGES, VERSION_4, VERSION_6};
 use crate::policy::officers::DailyLimit;
 use crate::policy::{Licence, PolicyKey, budget, change, check};
 
@@ -151,7 +152,7 @@ pub(crate) fn grant<V: View>(at: &CommandContext<'_, V>, grant: &GrantConsent) -
     let granted_at_ms = if at.counters.level >= CHANGES { at.counters.time_ms } else { 0 };
     let record = ConsentRecord { person_uid, granted_by, withdrawn_at_ms: 0, granted_at_ms, ..asked.clone() };
     match consent(at.view, &record.consent_id)? {
-        None => Ok(decision(consent_effects(&record), Reply::Consent(record), at.counters)),
+        None => put_consent(at, record),
         Some(there) if ConsentRecord { withdrawn_at_ms: 0, granted_at_ms, ..there.clone() } == record => {
             Ok(decision(Vec::new(), Reply::Consent(there), at.counters))
         }
@@ -180,16 +181,19 @@ pub(crate) fn withdraw<V: View>(at: &CommandContext<'_, V>, id: &str) -> Step<V,
         return Ok(decision(Vec::new(), Reply::Consent(there), at.counters));
     }
     let record = ConsentRecord { withdrawn_at_ms: at.counters.time_ms.max(1), ..there };
-    Ok(decision(consent_effects(&record), Reply::Consent(record), at.counters))
+    put_consent(at, record)
 }
 
-/// The effects that write both rows of a consent: one keyed by its id, and one keyed by its person.
-fn consent_effects(record: &ConsentRecord) -> Vec<Effect> {
-    let row = PolicyRow { row: Some(Row::Consent(record.clone())) };
-    let id = &record.consent_id;
-    [PolicyKey::Consent(id.clone()), PolicyKey::ConsentOf(record.person_uid, id.clone())]
-        .map(|key| Effect::PutPolicy { key, row: row.clone() })
-        .to_vec()
+/// Writes both rows of a consent, by its id and by its person, and tells the agency's feeds.
+fn put_consent<V: View>(at: &CommandContext<'_, V>, record: ConsentRecord) -> Step<V, Decision> {
+    let (mut rows, id) = (Rosters::new(at.view, at.counters.time_ms), &record.consent_id);
+    for key in [PolicyKey::Consent(id.clone()), PolicyKey::ConsentOf(record.person_uid, id.clone())] {
+        rows.put(key, Some(Row::Consent(record.clone())));
+    }
+    if at.counters.level >= VERSION_6 {
+        rows.add_consent(&record).map_err(Stop::View)?;
+    }
+    Ok(decision(rows.into_effects(), Reply::Consent(record), at.counters))
 }
 
 /// Charges failed verification attempts to an agency's guess budgets.

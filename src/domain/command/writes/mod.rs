@@ -3,5 +3,6 @@
 pub(super) mod check_write;
 pub(super) mod requests;
 pub(super) mod set;
+pub(super) mod subscriptions;
 pub(super) mod trail;
 pub(super) mod write;

@@ -158,6 +158,15 @@ impl Trail {
         Ok(())
     }
 
+    /// Adds a change to the subscriptions to these people.
+    pub(crate) fn add_subscriptions(&mut self, description: String, people: Vec<u64>) {
+        if self.is_kept && !people.is_empty() {
+            self.change = Some(description);
+            self.persons
+                .extend(people.into_iter().map(|uid| AccessedPerson { uid, ..AccessedPerson::default() }));
+        }
+    }
+
     /// True if the writer sees through a protection of this version.
     fn unveils(&self, version: &PersonRow) -> bool {
         let protected = self.unveiled_on.as_ref().zip(version.person.as_ref());

@@ -105,7 +105,8 @@ fn layout(random: &mut Random, people: usize) -> Vec<(usize, Field, String)> {
 async fn agrees(text: &str, people: Vec<Person>) -> bool {
     let desk = Desk::with("list.csv", text);
     let Ok(list) = List::open(&desk.list, None) else { return false };
-    let check = Check::against(Memory::new(Setup::default(), people), list, &desk.copy()).await.unwrap();
+    let check =
+        Check::against(Memory::new(Setup::default(), people), list, &desk.copy(), None).await.unwrap();
     matches!(check.run(false, |_| {}).await.unwrap(), Ending::Done(summary) if summary.agrees())
 }
 

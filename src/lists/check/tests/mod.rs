@@ -8,6 +8,7 @@ mod people;
 mod protection;
 mod registry;
 mod scope;
+mod subscriptions;
 mod values;
 
 use std::path::PathBuf;
@@ -93,7 +94,9 @@ impl Desk {
     }
 
     async fn prepare(&self, registry: &Arc<Memory>) -> Check {
-        Check::against(registry.clone(), List::open(&self.list, None).unwrap(), &self.copy()).await.unwrap()
+        Check::against(registry.clone(), List::open(&self.list, None).unwrap(), &self.copy(), None)
+            .await
+            .unwrap()
     }
 
     async fn run(&self, registry: &Arc<Memory>, keep_going: bool) -> Result<Ending, Failure> {

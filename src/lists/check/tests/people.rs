@@ -120,7 +120,8 @@ async fn each_person_has_result_columns_which_the_next_check_replaces() {
     let (desk, registry) = (Desk::csv(rows[0], &rows[1..]), six(Setup::default()));
     let [first, second] = ["first.csv", "second.csv"].map(|name| desk.directory.path().join(name));
     for (list, copy) in [(&desk.list, &first), (&first, &second)] {
-        let check = Check::against(registry.clone(), List::open(list, None).unwrap(), copy).await.unwrap();
+        let check =
+            Check::against(registry.clone(), List::open(list, None).unwrap(), copy, None).await.unwrap();
         let Ending::Done(summary) = check.run(false, |_| {}).await.unwrap() else {
             panic!("the check stopped")
         };
@@ -158,7 +159,7 @@ async fn undecided_column_prevents_agreement_until_a_mapping_answers() {
     ] {
         std::fs::write(&mapping, text).unwrap();
         let list = List::open(&desk.list, Some(&mapping)).unwrap();
-        let check = Check::against(registry.clone(), list, &desk.copy()).await.unwrap();
+        let check = Check::against(registry.clone(), list, &desk.copy(), None).await.unwrap();
         let Ending::Done(summary) = check.run(false, |_| {}).await.unwrap() else {
             panic!("the check stopped")
         };
@@ -217,7 +218,7 @@ async fn number_among_words_is_unreadable() {
 async fn last_header_of_a_csv_copy_tells_undecided_columns_from_others() {
     let desk = Desk::csv("STT|Họ tên|Ngày sinh|CCCD|Ghi chú", &[format!("1|{AN}|đã mất")]);
     let (list, copy) = (List::open(&desk.list, None).unwrap(), desk.directory.path().join("copy.csv"));
-    Check::against(six(Setup::default()), list, &copy).await.unwrap().run(false, |_| {}).await.unwrap();
+    Check::against(six(Setup::default()), list, &copy, None).await.unwrap().run(false, |_| {}).await.unwrap();
     let text = std::fs::read_to_string(copy).unwrap();
     assert!(text.contains("dancu: UNDECIDED: Ghi chú; not compared: STT"), "{text}");
 }

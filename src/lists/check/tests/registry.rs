@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use dancu_domain::feed::subscriptions::check_reference;
 use dancu_domain::level::HIGHEST;
+use dancu_domain::outcome::Caveats;
 use dancu_domain::policy::budget::digest_of;
 use dancu_domain::text::folded;
 use dancu_domain::{access, matching};
@@ -14,10 +16,10 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     ErrorReason, ExplainRequest, ExplainStep, FindPersonsRequest, FindPersonsResponse, FoundPerson,
     KeyResolution, MatchStrength, Person, PersonField, PhysicalStatusKind, Standing, Subject, SubjectResult,
-    Verdict,
+    Subscription, SubscriptionResult, Verdict,
 };
-use dancu_ui::Failure;
 use dancu_ui::language::Message;
+use dancu_ui::{Failure, time};
 use tokio::sync::Mutex;
 
 use crate::check::claims::{document, name, name_of};
@@ -48,6 +50,8 @@ pub struct Memory {
     by_number: HashMap<String, Vec<usize>>,
     by_name: HashMap<String, Vec<usize>>,
     wrong: Mutex<BTreeMap<u64, HashSet<u64>>>,
+    /// The uid of each subscribed reference.
+    pub subscribed: Mutex<BTreeMap<String, u64>>,
     /// The number of subjects that were verified.
     pub subjects: AtomicUsize,
     /// If not 0, the number of subjects after which verifications fail.
@@ -127,7 +131,9 @@ impl Memory {
         let has_match = verdicts.iter().any(|verdict| verdict.verdict() == Verdict::Match);
         let standing = if has_match { self.standing(person) } else { Standing::Unspecified };
         let resolution = Some(KeyResolution { token: person.uid.to_string(), ..KeyResolution::default() });
-        SubjectResult { verdicts, resolution, standing: standing.into(), ..SubjectResult::default() }
+        let caveats =
+            Caveats::NONE.claims(&subject.claims, &verdicts, person.birth_date, time::today()).list();
+        SubjectResult { verdicts, resolution, standing: standing.into(), caveats, ..SubjectResult::default() }
     }
 
     fn page(&self, request: &FindPersonsRequest) -> FindPersonsResponse {
@@ -192,6 +198,25 @@ impl Registry for Memory {
             self.subjects.fetch_add(subjects.len(), Ordering::SeqCst);
             let mut wrong = self.wrong.lock().await;
             Ok(subjects.into_iter().map(|subject| self.result(subject, &mut wrong)).collect())
+        })
+    }
+
+    fn subscribe<'r>(
+        &'r self,
+        _: &'r str,
+        asked: Vec<Subscription>,
+    ) -> Response<'r, Vec<SubscriptionResult>> {
+        Box::pin(async move {
+            let (mut subscribed, mut wrong) = (self.subscribed.lock().await, self.wrong.lock().await);
+            let subscribe = |asked: Subscription| {
+                let rejected = check_reference(&asked.reference, "subscriptions[0].reference").err();
+                if rejected.is_none() {
+                    let token = self.result(asked.subject.unwrap(), &mut wrong).resolution.unwrap().token;
+                    subscribed.insert(asked.reference, token.parse().unwrap());
+                }
+                SubscriptionResult { subscribed: rejected.is_none(), verification: None, rejected }
+            };
+            Ok(asked.into_iter().map(subscribe).collect())
         })
     }
 

@@ -3,9 +3,10 @@
 //! from the names of their administrative units, such as the commune and the province.
 
 use dancu_domain::units::{self, Unit, Written};
-use dancu_proto::registry::{Address, UnitEdition};
-use dancu_ui::json::{Kind, kind_at};
-use dancu_ui::language::Message;
+use dancu_proto::registry::{Address, PartialDate, UnitEdition};
+use dancu_ui::failure::malformed;
+use dancu_ui::json::{Kind, kind_at, read_value};
+use dancu_ui::language::{Message, localize};
 use dancu_ui::words::{code_and_edition, described};
 use serde_json::Value;
 
@@ -29,6 +30,18 @@ pub fn typed(path: &str, text: &str) -> Result<Value, Message> {
     let dates = (kind == Kind::Date).then(|| DATES.map(str::to_owned).into());
     let read = Reader::new(path, kind, Options { dates, ..Options::default() })?.value(&narrow(text));
     read.map_err(|refused| message_of(&refused))?.ok_or_else(|| m::VALUE_MISSING.into())
+}
+
+/// Parses a day, a month or a year in an option.
+///
+/// # Errors
+/// A message that describes the expected format.
+pub fn typed_date(text: &str) -> Result<PartialDate, String> {
+    // The API's form is not checked against the calendar here. The registry does that, and reports it as an invalid claim.
+    text.parse().or_else(|_| {
+        let value = typed("birth_date", text).map_err(localize)?;
+        read_value(&value).map_err(|why| malformed(&why).to_string())
+    })
 }
 
 /// Parses an address: `Số 12, phường Hoàn Kiếm, Hà Nội`, or `00070@v34` with or without a detail before it. Current units take

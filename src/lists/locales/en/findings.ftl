@@ -34,6 +34,13 @@ check-repeats-truncated = These are the first; the copy marks them all.
 check-stopped = The check stopped after { $checked } rows: in { $mismatches } of the last { $rows } that were compared, the number belongs to somebody with another name or birth date. A column has probably shifted against the others. Each mismatch uses up the agency's guess budget for that person.
 check-stopped-advice = Correct the list or, if it is right, rerun the command with --keep-going.
 help-check-keep-going = Continue although nearly every row mismatches; this uses up guess budgets
+help-check-reference = Header of the column with your own reference for each person, such as a customer number
+help-subscribe = Also subscribe in this feed of your agency, which then reports events in each verified person's life
+help-subscribe-until = Last day of the subscription, within ten years
+subscribe-no-column = the list has no column { $column } for --reference. It has { $columns }
+subscribe-number-format = this workbook has number formats such as 00000000, so a reference may differ from what its cell shows: save the list as CSV
+subscribe-needs-table = `--subscribe` needs a CSV file or a workbook, because a person in JSON has no place for a reference
+subscribe-rejected = NOT subscribed: { $cause }
 
 ## Reasons for a result
 
@@ -59,6 +66,10 @@ reason-others-document = the number of the document is another person's
 reason-unreadable-cell = a cell cannot be read
 reason-standing-unknown = whether the person is alive was not checked
 reason-under-review = the person's commune is reviewing a report that a recorded value is wrong, so the result may change
+reason-document-not-in-force = a document is not in force
+reason-stale-data = the node's data may have been out of date
+reason-subscribed = subscribed
+reason-not-subscribed = NOT subscribed
 reason-remark = the row or one of its cells is unusual: see its note
 
 ## Parts of the note on a row

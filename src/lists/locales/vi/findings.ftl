@@ -34,6 +34,13 @@ check-repeats-truncated = Dưới đây là các dòng đầu; bản có kết q
 check-stopped = Đã dừng sau { $checked } dòng: ở { $mismatches } trong { $rows } dòng vừa đối chiếu, số ghi trong dòng thuộc về người có họ tên hoặc ngày sinh khác. Có thể một cột bị lệch so với các cột khác. Mỗi lần sai đều trừ vào số lần cơ quan được khai sai về người đó.
 check-stopped-advice = Hãy sửa danh sách; nếu danh sách đúng, chạy lại lệnh với --keep-going.
 help-check-keep-going = Tiếp tục dù gần như mọi dòng đều không khớp; việc này trừ vào số lần được khai sai
+help-check-reference = Tiêu đề cột chứa mã riêng của cơ quan cho từng người, ví dụ mã khách hàng
+help-subscribe = Đồng thời đăng ký theo dõi trong luồng này của cơ quan, để được báo về các sự kiện của từng người đã xác minh
+help-subscribe-until = Ngày cuối cùng của đăng ký, trong vòng mười năm
+subscribe-no-column = danh sách không có cột { $column } cho --reference. Danh sách có { $columns }
+subscribe-number-format = bảng tính này có định dạng số như 00000000, nên mã riêng có thể khác với nội dung hiển thị trong ô: hãy lưu danh sách dưới dạng CSV
+subscribe-needs-table = `--subscribe` cần tệp CSV hoặc bảng tính, vì một người ở dạng JSON không có chỗ ghi mã riêng
+subscribe-rejected = CHƯA đăng ký theo dõi: { $cause }
 
 ## Reasons for a result
 
@@ -59,6 +66,10 @@ reason-others-document = số giấy tờ là của người khác
 reason-unreadable-cell = có ô không đọc được
 reason-standing-unknown = chưa kiểm tra người này còn sống hay không
 reason-under-review = xã, phường đang xác minh một thông tin bị báo là sai, nên kết quả có thể thay đổi
+reason-document-not-in-force = có giấy tờ không còn hiệu lực
+reason-stale-data = dữ liệu của nút có thể đã cũ
+reason-subscribed = đã đăng ký theo dõi
+reason-not-subscribed = CHƯA đăng ký theo dõi
 reason-remark = dòng hoặc một ô của dòng có điểm bất thường: xem ghi chú
 
 ## Parts of the note on a row

@@ -53,3 +53,5 @@ reason-approval_required = approval required
 reason-change_request_unknown = change request unknown
 reason-change_request_state = change request state
 reason-change_request_limit = change request limit
+reason-subscription_limit = subscription limit
+reason-not_confirmed = not confirmed

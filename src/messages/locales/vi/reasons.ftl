@@ -53,3 +53,5 @@ reason-approval_required = việc này cần được phê duyệt
 reason-change_request_unknown = không có yêu cầu này
 reason-change_request_state = trạng thái của yêu cầu không cho phép thao tác này
 reason-change_request_limit = có quá nhiều yêu cầu đang mở
+reason-subscription_limit = có quá nhiều đăng ký theo dõi
+reason-not_confirmed = chưa được xác nhận

@@ -124,6 +124,7 @@ impl<'a> Rule<'a> {
             | Op::CheckWrite(_)
             | Op::SubmitChangeRequest(_)
             | Op::DecideChangeRequest(_)
+            | Op::ChangeSubscriptions(_)
             | Op::GrantConsent(_)
             | Op::WithdrawConsent(_) => ("writes", Who::NodesOf(agency)),
             // That row holds the periods that an operator has lifted.
@@ -148,6 +149,7 @@ impl<'a> Rule<'a> {
             | Op::ExpireAuditSegments(_)
             | Op::ExpireRows(_)
             | Op::IndexResidents(_)
+            | Op::IndexConsents(_)
             | Op::BeginCluster(_)
             | Op::Restrict(_)
             | Op::AssignNode(_)

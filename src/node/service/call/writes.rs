@@ -197,10 +197,14 @@ impl Call {
 
     /// How the command waits if it is bulk work.
     fn as_bulk(&self, command: &Command) -> Option<Bulk> {
+        let size = match &command.op {
+            Some(Op::ChangeSubscriptions(asked)) => asked.changes.len(),
+            _ => command.writes().len(),
+        };
         match self.method {
             IMPORT => Some(Bulk::Chunk(Duration::from_millis(self.shared.limits.max_deadline_ms))),
             WRITE_STREAM => Some(Bulk::Streamed(self.deadline - Instant::now())),
-            _ => (command.writes().len() > MAX_INTERACTIVE_WRITES).then_some(Bulk::Batch(self.deadline)),
+            _ => (size > MAX_INTERACTIVE_WRITES).then_some(Bulk::Batch(self.deadline)),
         }
     }
 }

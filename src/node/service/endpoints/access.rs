@@ -49,7 +49,7 @@ async fn attributes(
     let fields = access::fields(&request.fields)?;
     let need = |licence: &Licence| licence.may_read(&fields, "fields");
     let view = call.read(request.options.as_ref(), need).await?;
-    let ResolvedPerson { person, resolution, standing } = call.single_person(&view, &key, "key").await?;
+    let ResolvedPerson { person, resolution, standing, .. } = call.single_person(&view, &key, "key").await?;
     let resolution = view.marked(resolution, person.uid, |field| fields.contains(&field))?;
     call.access_record.set_fields(&fields);
     Ok(ReadPersonAttributesResponse {
@@ -71,7 +71,7 @@ async fn attribute_set(
     let set = access::set_of(code, view.procedure(code))?;
     let fields: Vec<PersonField> = set.fields().collect();
     view.licence().may_read(&fields, "context.procedure_code")?;
-    let ResolvedPerson { person, resolution, standing } = call.single_person(&view, &key, "key").await?;
+    let ResolvedPerson { person, resolution, standing, .. } = call.single_person(&view, &key, "key").await?;
     let resolution = view.marked(resolution, person.uid, |field| fields.contains(&field))?;
     call.access_record.set_fields(&fields);
     Ok(ReadAttributeSetResponse {
@@ -91,7 +91,7 @@ async fn household(
     let key = valid_key(request.key.clone(), "key")?;
     let need = |licence: &Licence| licence.may_read(&MEMBER_FIELDS, "");
     let view = call.read(request.options.as_ref(), need).await?;
-    let ResolvedPerson { person, standing, resolution } = call.single_person(&view, &key, "key").await?;
+    let ResolvedPerson { person, standing, resolution, .. } = call.single_person(&view, &key, "key").await?;
     let (standing, cancelled) = (standing.into(), resolution.cancelled);
     let meta = Some(call.meta_of_read(&view, person.record_revision));
     call.access_record.set_fields(&MEMBER_FIELDS);

@@ -1,8 +1,8 @@
 //! The ChangeRequests service. `domain::requests` has the rules; the leader takes the steps, and any node serves the reads.
 
-use dancu_domain::level;
 use dancu_domain::policy::Licence;
 use dancu_domain::requests::{self, Role};
+use dancu_domain::{level, matching};
 use dancu_proto::registry::{
     ChangeRequestResponse, DecideChangeRequestRequest, GetChangeRequestRequest, ListChangeRequestsRequest,
     ListChangeRequestsResponse, RequestContext, SubmitChangeRequestRequest,
@@ -30,6 +30,13 @@ service! {
 
 async fn submit(call: &Call, mut asked: SubmitChangeRequestRequest) -> Result<ChangeRequestResponse, Status> {
     let context = write::validated_context(call, asked.context.take())?;
+    let held = asked.attributes().flat_map(matching::held_in).map(|field| i32::from(*field));
+    for field in held.collect::<Vec<_>>() {
+        if !asked.fields.contains(&field) {
+            asked.fields.push(field);
+        }
+    }
+    asked.attributes.clear();
     requests::check_submission(&asked)?;
     change(call, context, Op::SubmitChangeRequest(asked.into())).await
 }

@@ -70,9 +70,8 @@ async fn checked(call: &Lookup, request: CheckConsentRequest) -> Result<ConsentR
         view.record(consent.person_uid, "consent_id").map_err(hidden)?;
     }
     view.record_shown_person(consent.person_uid);
-    // A call that relies on the consent fails once the person has died or the record has been merged into another.
     let row = Sight::person(&view, consent.person_uid).map_err(|error| view.failed(&error))?;
-    let applies = row.and_then(|row| row.person).is_some_and(|it| it.merged_into == 0 && !it.is_dead());
+    let applies = row.and_then(|row| row.person).is_some_and(|it| policy::keeps_consents(&it));
     let in_force = applies && policy::in_force(&consent, now_ms());
     let consent = ConsentRecord { person_uid: view.licence().known(consent.person_uid), ..consent };
     Ok(ConsentResponse { meta: Some(call.meta_of_read(&view, 0)), consent: Some(consent), in_force })

@@ -113,7 +113,7 @@ async fn account(call: &Lookup, request: ReadEidRequest, to_use: bool) -> Result
     let need = |licence: &Licence| licence.may_read(&[PersonField::EidAccount], "");
     let options = request.options.as_ref().filter(|it| !to_use || it.consistency() != Consistency::AsOf);
     let view = call.read(options, need).await?;
-    let ResolvedPerson { person, standing, resolution } = call.single_person(&view, &key, "key").await?;
+    let ResolvedPerson { person, standing, resolution, .. } = call.single_person(&view, &key, "key").await?;
     call.access_record.set_fields(&[PersonField::EidAccount]);
     let refuse = |reason, detail: Text| Err(view.refusal(&reject(reason, "key", detail)));
     let is_forfeited = credential::has_forfeited_eid(&person);

@@ -92,6 +92,7 @@ mod receipts;
 pub(crate) mod registry;
 mod residents;
 pub(super) mod statistics;
+mod subscriptions;
 mod uin;
 mod units;
 mod verification;
@@ -114,6 +115,7 @@ use dancu_proto::registry::policy_server::PolicyServer;
 use dancu_proto::registry::population_registry_server::PopulationRegistryServer;
 use dancu_proto::registry::residents_server::ResidentsServer;
 use dancu_proto::registry::statistics_server::StatisticsServer;
+use dancu_proto::registry::subscriptions_server::SubscriptionsServer;
 use dancu_proto::registry::uin_management_server::UinManagementServer;
 use dancu_proto::registry::verification_server::VerificationServer;
 use futures::future::BoxFuture;
@@ -159,7 +161,7 @@ pub(super) fn all(shared: &Arc<Shared>) -> Result<Dispatcher, ServeError> {
     }
     add!(PopulationRegistryServer VerificationServer DataAccessServer UinManagementServer CredentialsServer);
     add!(EidAccountServer PolicyServer ChangeFeedServer StatisticsServer ConsentServer AuditServer);
-    add!(ChangeRequestsServer ResidentsServer AdminUnitsServer ClusterAdminServer);
+    add!(ChangeRequestsServer ResidentsServer SubscriptionsServer AdminUnitsServer ClusterAdminServer);
     Ok(calls)
 }
 

@@ -66,7 +66,7 @@ impl dispatch::Gatekeeper for Open {
 #[test]
 fn every_reason_has_a_status_with_its_name() {
     let reasons: Vec<_> = (1..).map_while(|number| ErrorReason::try_from(number).ok()).collect();
-    assert_eq!(reasons.len(), 53, "all reasons of the proto, which are numbered without a gap");
+    assert_eq!(reasons.len(), 55, "all reasons of the proto, which are numbered without a gap");
     for reason in reasons {
         let status = Status::from(reject(reason, "", Message::verbatim("why")));
         assert_eq!(status.code(), reason.status_code());
@@ -326,6 +326,7 @@ async fn reflection_shows_the_public_api_with_its_dependencies() {
             "dancu.registry.v1.PopulationRegistry",
             "dancu.registry.v1.Residents",
             "dancu.registry.v1.Statistics",
+            "dancu.registry.v1.Subscriptions",
             "dancu.registry.v1.UinManagement",
             "dancu.registry.v1.Verification",
             "grpc.health.v1.Health",

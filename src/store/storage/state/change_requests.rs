@@ -12,7 +12,11 @@ use crate::storage::error::StorageError;
 
 #[doc(hidden)]
 impl StateView {
-    fn policy_row(&self, key: &PolicyKey) -> Result<Option<Row>, StorageError> {
+    /// The current state of a row of the policy table.
+    ///
+    /// # Errors
+    /// Disk failures.
+    pub fn policy_row(&self, key: &PolicyKey) -> Result<Option<Row>, StorageError> {
         Ok(self.generation.row::<PolicyRow>(&policy_key(key))?.and_then(|row| row.row))
     }
 

@@ -36,7 +36,7 @@ use super::tables::{
     receipt_keys_key, request_key, superseded_key,
 };
 use super::view::{record, version_of};
-use super::{audit_catalog, compact, expiry, residents, writes};
+use super::{audit_catalog, compact, expiry, residents, rosters, writes};
 use crate::storage::error::StorageError;
 use crate::testing::defect::{self, Defect};
 
@@ -198,6 +198,14 @@ impl<'a> EntryBuilder<'a> {
                 reply::Reply::ResidentsIndexed(residents::build(tables)?)
             }
             _ if level < level::VERSION_6 => return Ok(None),
+            Some(Op::IndexConsents(_)) => {
+                reply::Reply::ResidentsIndexed(rosters::index_consents(tables, time_ms, None)?)
+            }
+            Some(Op::GrantConsent(_)) => {
+                // Marks the index as complete if there is no consent yet.
+                rosters::index_consents(tables, time_ms, Some(0))?;
+                return Ok(None);
+            }
             Some(Op::SealAuditSegment(asked)) => {
                 audit_catalog::seal(tables, asked, time_ms)?;
                 reply::Reply::Checkpointed(Blank {})

@@ -1,4 +1,5 @@
-//! Deletes the rows of the policy table that have ended: guess budgets, officers' daily counts, consents and change requests.
+//! Deletes the rows of the policy table that have ended: guess budgets, officers' daily counts, consents, the members of
+//! rosters, and change requests.
 //!
 //! The leader searches for such rows outside the log, and proposes their keys. The command checks each row again, because it may have
 //! changed meanwhile.
@@ -7,16 +8,20 @@
 //! it back into force.
 
 use bytes::Bytes;
+use dancu_domain::command::Rosters;
+use dancu_domain::feed::roster::Slot;
 use dancu_domain::policy::{PolicyKey, budget};
 use dancu_proto::registry::ConsentRecord;
 use dancu_proto::store::policy_row::Row as Kind;
 use dancu_proto::store::{DeletedConsentsRow, ExpireRows, PolicyRow};
 use rocksdb::ReadOptions;
 
-use super::StateStore;
 use super::staged::Tables;
-use super::tables::{CONSENTS, DELETED_CONSENTS_KEY, Row, Table, policy_key, split_guesses_key};
+use super::tables::{
+    CONSENTS, DELETED_CONSENTS_KEY, Row, Table, policy_key, split_guesses_key, split_roster_key,
+};
 use super::view::StateView;
+use super::{StateStore, rosters};
 use crate::storage::error::StorageError;
 
 /// The number of rows that one step of a search reads.
@@ -38,6 +43,7 @@ fn is_due(key: &[u8], row: &Kind, now_ms: u64, closed_before_ms: u64) -> bool {
         }
         Kind::OfficerReads(row) => row.until_ms <= now_ms,
         Kind::Consent(consent) => key.starts_with(CONSENTS) && ended_at_ms(consent) < closed_before_ms,
+        Kind::RosterMember(member) => member.until_ms < closed_before_ms,
         Kind::ChangeRequest(row) => {
             row.request.as_ref().is_some_and(|request| (1..closed_before_ms).contains(&request.closed_at_ms))
         }
@@ -53,13 +59,9 @@ pub(super) fn delete(tables: &mut Tables<'_>, asked: &ExpireRows, now_ms: u64) -
         let Some(row) = row.filter(|row| is_due(key, row, now_ms, asked.closed_before_ms.min(now_ms))) else {
             continue;
         };
-        tables.rows.delete(Table::Policy, key);
-        count += 1;
         match row {
             Kind::Consent(consent) => {
-                let before: DeletedConsentsRow = tables.row(DELETED_CONSENTS_KEY)?.unwrap_or_default();
-                let ended_at_ms = ended_at_ms(&consent).max(before.ended_at_ms);
-                tables.rows.put(DELETED_CONSENTS_KEY, &DeletedConsentsRow { ended_at_ms });
+                note_deletion(tables, ended_at_ms(&consent))?;
                 let by_person = PolicyKey::ConsentOf(consent.person_uid, consent.consent_id);
                 tables.rows.delete(Table::Policy, &policy_key(&by_person));
             }
@@ -71,10 +73,30 @@ pub(super) fn delete(tables: &mut Tables<'_>, asked: &ExpireRows, now_ms: u64) -
                         .delete(Table::Policy, &policy_key(&PolicyKey::Queued { queue, id: id.clone() }));
                 }
             }
+            Kind::RosterMember(member) => {
+                note_deletion(tables, member.until_ms)?;
+                let mut rows = Rosters::new(&*tables, now_ms);
+                if let Some((name, Slot::Member(number))) = split_roster_key(key) {
+                    rows.replace(name, number, None)?;
+                }
+                let effects = rows.into_effects();
+                rosters::write(tables, effects);
+            }
             _ => {}
         }
+        tables.rows.delete(Table::Policy, key);
+        count += 1;
     }
     Ok(count)
+}
+
+/// A feed whose cursor is older than a deleted end must start over.
+fn note_deletion(tables: &mut Tables<'_>, ended_at_ms: u64) -> Result<(), StorageError> {
+    let before: DeletedConsentsRow = tables.row(DELETED_CONSENTS_KEY)?.unwrap_or_default();
+    tables
+        .rows
+        .put(DELETED_CONSENTS_KEY, &DeletedConsentsRow { ended_at_ms: ended_at_ms.max(before.ended_at_ms) });
+    Ok(())
 }
 
 impl StateStore {
@@ -110,7 +132,7 @@ impl StateStore {
 }
 
 impl StateView {
-    /// The latest time at which a deleted consent ended; 0 if none was deleted.
+    /// The latest time at which a deleted consent or subscription ended; 0 if none was deleted.
     ///
     /// # Errors
     /// Disk failures.

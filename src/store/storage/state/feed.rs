@@ -234,7 +234,7 @@ impl StateView {
 
     /// Lists the people, from `uid` on, who have a consent whose current state satisfies `is_wanted`. Returns at most
     /// `limit.people` people and reads about `limit.bytes` of consents. Also returns the uid to continue from, or `None` at the
-    /// end.
+    /// end. Only a cluster whose rosters are incomplete needs this.
     ///
     /// # Errors
     /// Disk failures.

@@ -53,7 +53,7 @@
 //! # Reading
 //! Every version of a record is kept until history compaction deletes it, so a consistent view is simply a revision number (see
 //! `view`). A view needs no locks, and reads of the present and of the past work in the same way. The `instant` module finds the
-//! revision at a point in time, and `feed` reads the changes since a revision from the tables.
+//! revision at a point in time, and `feed` reads the changes since a revision from the tables. `rosters` lists the members of feeds.
 //!
 //! A lookup key resolves to the person who had it at the view's revision (see `resolve`). A canceled number still resolves to
 //! its former holder. If a record was merged into another, its keys resolve to the surviving record.
@@ -75,8 +75,8 @@
 //! earliest revision whose history is complete. Reads as of that revision or later are unaffected, and reads as of an earlier
 //! revision are rejected.
 //!
-//! Other entries delete the segments of the audit trail (see `audit_catalog`), and guess budgets, consents and change requests (see
-//! `expiry`).
+//! Other entries delete the segments of the audit trail (see `audit_catalog`), and guess budgets, consents, subscriptions and change
+//! requests (see `expiry`).
 //!
 //! # Generations
 //! A snapshot from the leader replaces all tables at once (`install`). The snapshot becomes a new *generation*: a RocksDB
@@ -140,6 +140,7 @@ mod residents;
 mod resolve;
 mod reuse;
 mod rewrite;
+mod rosters;
 mod row_cache;
 mod rows;
 mod snapshot;

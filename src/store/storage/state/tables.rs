@@ -5,6 +5,7 @@
 //! Numbers in keys are big-endian, so that RocksDB orders them correctly.
 
 use dancu_domain::command::Alias;
+use dancu_domain::feed::roster::Slot;
 use dancu_domain::policy::PolicyKey;
 use dancu_proto::registry::{ResidenceKind, UnitEdition};
 use dancu_proto::store::{
@@ -39,7 +40,7 @@ pub(super) enum Table {
     Meta = 7,
     /// Revision and uid -> the time at which the new version replaced the one in the history. Determines the order of deletion.
     Superseded = 8,
-    /// Agencies, procedures, policies, consents, change requests, failed verification attempts, call counts and token keys; see
+    /// Agencies, procedures, policies, consents, rosters, change requests, failed verification attempts, call counts and token keys; see
     /// [`policy_key`]. The chain hash covers these rows, but the digest does not, because they change without a new revision.
     Policy = 9,
 }
@@ -133,7 +134,7 @@ rows! {
     Node: NodeRow;
     Policy: PolicyRow;
     Meta: store::Applied, StoredMembership, ReceiptKeysRow, AuditLogRow, WriteLogStart, store::ResidentIndexRow;
-    Meta: store::AuditCatalogEntry, store::AuditCatalogHead, store::DeletedConsentsRow;
+    Meta: store::AuditCatalogEntry, store::AuditCatalogHead, store::DeletedConsentsRow, store::ConsentIndexRow;
 }
 
 /// Row of the meta table: the last entry applied and the counters, without the membership.
@@ -169,6 +170,9 @@ pub(super) const WRITE_LOG_START_KEY: &[u8] = b"write_log_start";
 /// Row of the meta table: how far the index of residents has been built.
 pub(super) const RESIDENT_INDEX_KEY: &[u8] = b"residents";
 
+/// Row of the meta table: how far consents have been added to the rosters.
+pub(super) const CONSENT_INDEX_KEY: &[u8] = b"consents";
+
 /// Key of the row of the meta table for a record of the write log.
 pub(super) fn write_record_key(position: u64) -> Vec<u8> {
     [WRITE_RECORDS, &position.to_be_bytes()].concat()
@@ -197,7 +201,33 @@ pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
         PolicyKey::Recovery => b"l".to_vec(),
         PolicyKey::Restriction => b"s".to_vec(),
         PolicyKey::Share(node_id, name) => [b"h", &node_id.to_be_bytes()[..], name.as_bytes()].concat(),
+        PolicyKey::Subscribers(uid) => [b"b", &uid.to_be_bytes()[..]].concat(),
+        PolicyKey::Roster(name, slot) => {
+            let (kind, numbers) = match *slot {
+                Slot::Head => (b'h', [0, 0]),
+                Slot::Member(member) => (b'm', [0, member]),
+                Slot::Change { sequence, member } => (b'c', [sequence, member]),
+                Slot::Due { at_ms, member } => (b'd', [at_ms, member]),
+            };
+            [b"w", name.as_bytes(), &[0, kind], numbers.map(u64::to_be_bytes).as_flattened()].concat()
+        }
     }
+}
+
+/// The name and the slot in the key of a roster's row; `None` for other keys.
+pub(super) fn split_roster_key(key: &[u8]) -> Option<(&str, Slot)> {
+    let (rest, member) = key.strip_prefix(b"w")?.split_last_chunk()?;
+    let (rest, first) = rest.split_last_chunk()?;
+    let (name, [_, kind]) = rest.split_last_chunk()?;
+    let (first, member) = (u64::from_be_bytes(*first), u64::from_be_bytes(*member));
+    let slot = match kind {
+        b'h' => Slot::Head,
+        b'm' => Slot::Member(member),
+        b'c' => Slot::Change { sequence: first, member },
+        b'd' => Slot::Due { at_ms: first, member },
+        _ => return None,
+    };
+    Some((str::from_utf8(name).ok()?, slot))
 }
 
 /// The key prefix of the guess budget rows, which count failed verification attempts.

@@ -66,6 +66,7 @@ policy-operation-token = name people by tokens of its own
 policy-operation-report = report suspected errors
 policy-operation-review = review reported errors
 policy-operation-approve = approve other officers' writes
+policy-operation-subscribe = subscribe to verified people
 policy-operation-list-residents = list a commune's residents
 policy-operation-annulment = annul anything
 policy-label-approval = needs approval to

@@ -66,6 +66,7 @@ policy-operation-token = gọi tên người bằng mã thay thế của riêng 
 policy-operation-report = báo sai sót
 policy-operation-review = xác minh sai sót được báo
 policy-operation-approve = phê duyệt đề nghị của cán bộ khác
+policy-operation-subscribe = đăng ký theo dõi người đã xác minh
 policy-operation-list-residents = xem danh sách cư dân của xã, phường
 policy-operation-annulment = hủy mọi loại đăng ký
 policy-label-approval = cần phê duyệt khi

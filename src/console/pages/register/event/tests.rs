@@ -225,6 +225,7 @@ async fn confirmation_page_shows_the_verdict_on_a_scanned_card() {
         let response = VerifyCredentialResponse {
             verdict: verdict.into(),
             all_match,
+            outcome: dancu_domain::outcome::Caveats::NONE.conclude(all_match).0,
             standing: Standing::Alive.into(),
             ..Default::default()
         };

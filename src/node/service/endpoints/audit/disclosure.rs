@@ -33,6 +33,14 @@ pub async fn to_person(
     let uids = records_of(&view, &key)?;
     let veil = uids.last().map_or(Ok(Veil::default()), |uid| view.veil(*uid))?;
     let asker = view.licence().agency().map(|agency| agency.agency_id.clone());
+    let mut subscriptions = match uids.last().filter(|_| after.is_none()) {
+        Some(uid) => view.subscriptions_to(*uid, now_ms()).map_err(|error| view.failed(&error))?,
+        None => Vec::new(),
+    };
+    // As with accesses, the agencies that deal with a person may reveal where the person lives or lived.
+    subscriptions.retain(|(it, since)| {
+        Some(&it.agency_id) == asker.as_ref() || !(veil.hides_whereabouts() || veil.seals(*since))
+    });
     let search = Search::begin(call).await?;
     let uids = with_duplicates(&search, &view, uids).await?;
     let (max_bytes, now_ms) = (call.max_message_bytes() / 2, now_ms());
@@ -54,7 +62,9 @@ pub async fn to_person(
         position: access.position,
     });
     let accesses = found.into_iter().map(|access| described(access, &view)).collect();
-    let answer = DiscloseAccessesResponse { accesses, next_page: token(last).into(), coverage };
+    let subscriptions = subscriptions.into_iter().map(|(subscription, _)| subscription).collect();
+    let answer =
+        DiscloseAccessesResponse { accesses, next_page: token(last).into(), coverage, subscriptions };
     call.sendable(answer, "limit")
 }
 

@@ -1,36 +1,28 @@
-//! Builds one message of a change feed. A message contains one of the following:
-//!
-//! - a page of a snapshot of all people that the feed covers;
-//! - the changes after the consumer's position in the feed (its *cursor*);
-//! - the people whose consent to the agency's use of their data has begun or ended.
+//! Builds one message of a change feed. It is either a page of a snapshot of all people that the feed covers, or has the changes after
+//! the consumer's position in the feed (its *cursor*), followed by the subscriptions or consents that have begun or ended.
 //!
 //! Each message is built from a linearizable read, so it obeys every change to the access policies that has been acknowledged.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
 
-use dancu_domain::feed::{PersonChange, Scope, holds_for, may_have_changed};
-use dancu_domain::protection::Resend;
-use dancu_proto::registry::{
-    ConsentRecord, FeedCursor, FeedItem, FeedMoment, FollowRequest, FollowResponse, SnapshotReason,
-};
+use dancu_domain::feed::{PersonChange, Scope, roster};
+use dancu_proto::registry::{FeedCursor, FeedItem, FollowRequest, FollowResponse, SnapshotReason};
 use dancu_runtime::machine::now_ms;
 use prost::Message;
 use tonic::Status;
 
+use super::members::is_in_roster;
 use crate::raft::{AsOfError, ReadError, ScanLimit};
 use crate::service::lookup::Lookup;
-use crate::service::read::{Changes, LicensedView};
+use crate::service::read::LicensedView;
 
 /// The limits on a message, in people and in bytes. A single revision may exceed them.
 const PEOPLE: usize = 1000;
 const BYTES: usize = 1 << 20;
 
-/// The interval between checks for consents that have begun or ended.
-const CONSENTS_MS: u64 = 10_000;
-
 /// How a stream continues.
-enum Start {
+pub enum Start {
     /// After a cursor.
     Resume(FeedCursor),
     /// With a snapshot of everyone in scope, for the given reason.
@@ -53,8 +45,22 @@ pub async fn next(call: &Lookup, asked: FollowRequest) -> Result<FollowResponse,
     };
     let limit = ScanLimit { people: PEOPLE, bytes: BYTES.min(call.max_message_bytes() / 2) };
     let (view, cluster_id) = (view.of_fields(scope.looks_at()), call.shared.node.about().cluster_id);
-    let page = move || Page { view: &view, scope: &scope, limit, now_ms, cluster_id }.after(start);
-    call.run_for_feed(catches_up, page).await
+    call.run_for_feed(catches_up, move || build(&view, &scope, limit, now_ms, cluster_id, start)).await
+}
+
+/// Reads one message. Blocks.
+pub fn build(
+    view: &LicensedView,
+    scope: &Scope,
+    limit: ScanLimit,
+    now_ms: u64,
+    cluster_id: String,
+    start: Start,
+) -> Result<FollowResponse, Status> {
+    let has_roster = scope.feed().max_subscriptions > 0
+        || (scope.is_by_consent() && view.has_consent_index().map_err(|error| view.failed(&error))?);
+    let roster = has_roster.then(|| roster::name_of(scope.feed()));
+    Page { view, scope, limit, now_ms, cluster_id, roster }.after(start)
 }
 
 /// True if a stream at this cursor is within a snapshot, or more than one message behind `revision`.
@@ -78,12 +84,14 @@ fn start(call: &Lookup, cursor: Option<FeedCursor>, scope: &Scope, view: &Licens
 }
 
 /// The inputs for building one message.
-struct Page<'a> {
-    view: &'a LicensedView,
-    scope: &'a Scope,
-    limit: ScanLimit,
-    now_ms: u64,
+pub(super) struct Page<'a> {
+    pub view: &'a LicensedView,
+    pub scope: &'a Scope,
+    pub limit: ScanLimit,
+    pub now_ms: u64,
     cluster_id: String,
+    /// The name of the feed's roster, if it has one.
+    pub roster: Option<String>,
 }
 
 impl Page<'_> {
@@ -107,88 +115,77 @@ impl Page<'_> {
             revision: self.view.revision(),
             scope: self.scope.digest(),
             next_uid: 1,
-            // Consents that change during the snapshot are checked after it.
-            consents: self.scope.is_by_consent().then(|| self.moment()),
+            // Members that change during the snapshot are sent after it.
+            consents: (self.roster.is_some() || self.scope.is_by_consent())
+                .then(|| self.moment())
+                .transpose()?,
             ..FeedCursor::default()
         };
         Ok(FollowResponse { snapshot: reason.into(), ..self.snapshot(cursor)? })
     }
 
     fn resume(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
-        // A consent that has ended since the last check may have been deleted.
-        if let Some(since) = cursor.consents
-            && self.view.deleted_consents_until_ms()? > since.clock_ms.min(since.log_ms)
-        {
-            return self.first_page(SnapshotReason::Compacted);
+        if let Some(since) = cursor.consents {
+            // A recovery may have lost members without losing a revision.
+            if cursor.cluster_id != self.cluster_id {
+                return self.first_page(SnapshotReason::OtherRegister);
+            }
+            // A member that has ended since then may have been deleted.
+            let seen_ms =
+                if is_in_roster(&since) { since.clock_ms } else { since.clock_ms.min(since.log_ms) };
+            if self.view.deleted_consents_until_ms()? > seen_ms {
+                return self.first_page(SnapshotReason::Compacted);
+            }
         }
         // This cluster continues the revisions of its ancestors, so their cursors stay valid.
-        let cursor = FeedCursor { cluster_id: self.cluster_id.clone(), ..cursor };
+        let mut cursor = FeedCursor { cluster_id: self.cluster_id.clone(), ..cursor };
         if cursor.next_uid != 0 {
             return self.snapshot(cursor);
         }
-        let is_due = |last: &FeedMoment| self.now_ms.saturating_sub(last.clock_ms) >= CONSENTS_MS;
-        if cursor.next_consent_uid != 0 || cursor.consents.as_ref().is_some_and(is_due) {
-            return self.consents(cursor);
+        let (changes, mut items) = (self.view.changes_after(cursor.revision, self.limit)?, Vec::new());
+        for (change, resend) in changes.iter() {
+            if self.scope.feed().max_subscriptions > 0 {
+                self.scope.add_subscribed(&mut items, (change, resend), self.view)?;
+            } else {
+                items.extend(self.scope.last_item(change, self.view)?);
+                items.extend(self.scope.item_or_resent(Cow::Borrowed(change), resend, self.view)?);
+            }
         }
-        let changes: Changes = self.view.changes_after(cursor.revision, self.limit)?;
-        let items = self.items(changes.iter().map(|(change, resend)| (Cow::Borrowed(change), resend)))?;
-        Ok(self.response(items, FeedCursor { revision: changes.scan.through, ..cursor }))
+        cursor.revision = changes.scan.through;
+        let mut pending = 0;
+        match &self.roster {
+            Some(roster) => pending = self.add_members(roster, &mut items, &mut cursor)?,
+            None if self.scope.is_by_consent() => self.scan_consents(&mut items, &mut cursor)?,
+            None => {}
+        }
+        let response = self.response(items, cursor);
+        Ok(FollowResponse { behind: response.behind + pending, ..response })
     }
 
-    fn snapshot(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
+    fn snapshot(&self, mut cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
+        if let Some(roster) = &self.roster {
+            let items = self.members(roster, &mut cursor)?;
+            return Ok(self.response(items, cursor));
+        }
         let (people, next) = self.view.people_as_of(cursor.revision, cursor.next_uid, self.limit)?;
-        let versions = people
-            .into_iter()
-            .map(|after| (Cow::Owned(PersonChange { before: None, after }), Resend::NOTHING));
-        Ok(self.response(self.items(versions)?, FeedCursor { next_uid: next.unwrap_or(0), ..cursor }))
-    }
-
-    /// People with consents that began or ended since the last check.
-    fn consents(&self, cursor: FeedCursor) -> Result<FollowResponse, ReadError> {
-        let since = cursor.consents.unwrap_or_default();
-        let until = cursor.consents_until.filter(|_| cursor.next_consent_uid != 0);
-        let now = self.moment();
-        let until = until.unwrap_or(FeedMoment { clock_ms: now.clock_ms.max(since.clock_ms), ..now });
-        let is_wanted = |consent: &ConsentRecord| {
-            holds_for(consent, self.scope.feed()) && may_have_changed(consent, &since, &until)
-        };
-        let (people, next) = self.view.consenting_from(cursor.next_consent_uid, self.limit, is_wanted)?;
         let mut items = Vec::new();
-        for uid in people {
-            items.extend(self.scope.item_by_consent(uid, self.view)?);
+        for after in people {
+            items.extend(self.scope.item(Cow::Owned(PersonChange { before: None, after }), self.view)?);
         }
-        items.iter().for_each(|item| self.view.record_shown_person(item.person_uid));
-        let cursor = match next {
-            Some(uid) => FeedCursor { consents_until: Some(until), next_consent_uid: uid, ..cursor },
-            None => FeedCursor { consents: Some(until), consents_until: None, next_consent_uid: 0, ..cursor },
-        };
-        Ok(self.response(items, cursor))
+        Ok(self.response(items, FeedCursor { next_uid: next.unwrap_or(0), ..cursor }))
     }
 
-    fn moment(&self) -> FeedMoment {
-        let (log_index, log_ms) = self.view.log_position();
-        FeedMoment { log_index, log_ms, clock_ms: self.now_ms }
-    }
-
-    fn response(&self, items: Vec<FeedItem>, cursor: FeedCursor) -> FollowResponse {
+    /// Completes a message, and adds its people to the audit record.
+    fn response(&self, mut items: Vec<FeedItem>, cursor: FeedCursor) -> FollowResponse {
+        for item in &mut items {
+            if item.person_uid != 0 {
+                self.view.record_shown_person(item.person_uid);
+            }
+            self.scope.mask(item);
+        }
         let complete_revision = if cursor.next_uid == 0 { cursor.revision } else { 0 };
         let behind = self.view.revision().saturating_sub(cursor.revision);
         FollowResponse { items, cursor: Some(cursor), complete_revision, behind, ..FollowResponse::default() }
-    }
-
-    /// Builds the feed items for these record versions, and adds each included person to the audit record.
-    fn items<'a>(
-        &self,
-        versions: impl Iterator<Item = (Cow<'a, PersonChange>, Resend)>,
-    ) -> Result<Vec<FeedItem>, ReadError> {
-        let mut items = Vec::new();
-        for (change, resend) in versions {
-            if let Some(item) = self.scope.item_or_resent(change, resend, self.view)? {
-                self.view.record_shown_person(item.person_uid);
-                items.push(item);
-            }
-        }
-        Ok(items)
     }
 }
 

@@ -5,12 +5,14 @@
 //! | `mod.rs` | the gRPC methods |
 //! | `follower.rs` | one stream: decides when to build the next message |
 //! | `message.rs` | one message: reads the people and changes that the consumer has not received yet |
+//! | `members.rs` | the part of a message that subscriptions and consents cause |
 //! | `turns.rs` | schedules the reads of all streams |
 //!
 //! A node keeps no state for a consumer except the open stream. It reads each message from the registry only when the
 //! consumer can accept it, so a slow consumer uses no extra memory and a disconnected consumer costs nothing.
 
 mod follower;
+mod members;
 mod message;
 mod turns;
 
@@ -19,6 +21,8 @@ use futures::stream::BoxStream;
 use tonic::{Request, Response, Status};
 
 pub(in crate::service) use self::follower::Followers;
+#[cfg(test)]
+pub(in crate::service) use self::message::{Start, build};
 pub(in crate::service) use self::turns::Turns;
 use dancu_proto::registry::{
     Feed, FeedStatus, FollowRequest, FollowResponse, ListFeedsRequest, ListFeedsResponse,

@@ -18,7 +18,7 @@ use crate::service::read::{Fetched, LicensedView, ResolvedPerson, shown, valid_k
 pub async fn one(call: &Lookup, request: ReadPersonRequest) -> Result<ReadPersonResponse, Status> {
     let key = valid_key(request.key, "key")?;
     let view = call.read(request.options.as_ref(), Licence::may_read_whole).await?;
-    let ResolvedPerson { person, resolution, standing } = call.single_person(&view, &key, "key").await?;
+    let ResolvedPerson { person, resolution, standing, .. } = call.single_person(&view, &key, "key").await?;
     let meta = call.meta_of_read(&view, person.record_revision);
     let resolution = view.marked(resolution, person.uid, |_| true)?;
     let person = view.shown(*person, request.options.as_ref());
@@ -128,7 +128,7 @@ fn result(
     options: Option<&ReadOptions>,
 ) -> Result<PersonResult, Status> {
     Ok(match view.admit_fetched(Some(key), fetched, field)? {
-        Ok(ResolvedPerson { person, resolution, standing }) => {
+        Ok(ResolvedPerson { person, resolution, standing, .. }) => {
             let resolution = view.marked(resolution, person.uid, |_| true)?;
             let result = Some(person_result::Result::Person(view.shown(*person, options)));
             PersonResult { result, resolution: Some(resolution), standing: standing.into() }

@@ -1,11 +1,89 @@
-//! Replaces the QR code of an identity card in a request with the key and the claims that it contains.
+//! The document by which a request identifies a person: the QR code of an identity card, or a key that is a document's number.
 
-use dancu_domain::card;
-use dancu_domain::policy::Licence;
+use dancu_domain::credential::verdict_as_presented;
+use dancu_domain::policy::{Licence, budget};
+use dancu_domain::{card, date};
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{Claim, ErrorReason, Rejection, Subject};
+use dancu_proto::registry::{
+    Claim, CredentialKey, CredentialType, CredentialVerdict, ErrorReason, PartialDate, Person, PersonKey,
+    Rejection, Subject, claim,
+};
+use dancu_runtime::machine::now_ms;
+use tonic::Status;
+
+use crate::service::budget::FailedAttempts;
+use crate::service::endpoints::credentials::as_far_as_known;
+use crate::service::read::LicensedView;
+
+/// The keys that a card with this number may have. Its QR code does not say which type it is printed on.
+pub fn keys(number: &str) -> Vec<CredentialKey> {
+    let key = |kind: CredentialType| CredentialKey { r#type: kind.into(), number: number.to_owned() };
+    [CredentialType::IdentityCard, CredentialType::CitizenIdCard].map(key).into()
+}
+
+/// Ranks a recorded document that the presented one may be; the lowest rank wins. REPLACED outranks a document that merely does not
+/// contradict the date. Otherwise a lost card would pass as the holder's other card, if that one is recorded without an issue date.
+pub fn misfit(verdict: CredentialVerdict, has_same_issue_date: bool) -> u8 {
+    match verdict {
+        _ if has_same_issue_date => 0,
+        CredentialVerdict::Replaced => 1,
+        CredentialVerdict::Unknown => 3,
+        _ => 2,
+    }
+}
+
+/// The failed attempt in the verdict on a recorded document, if its issue date was wrong. The inner error is `GUESS_BUDGET`.
+pub fn wrong_date(
+    view: &LicensedView,
+    uid: u64,
+    verdict: CredentialVerdict,
+    issued_on: Option<PartialDate>,
+) -> Result<Result<FailedAttempts, Rejection>, Status> {
+    let mut wrong = FailedAttempts::default();
+    if !matches!(verdict, CredentialVerdict::Replaced | CredentialVerdict::Unknown) {
+        return Ok(Ok(wrong));
+    }
+    Ok(view.earlier_attempts(uid)?.map(|known| {
+        // No attribute stands for an issue date, so this digest differs from those of real claims.
+        let claim = Claim { value: issued_on.map(claim::Value::Date), ..Claim::default() };
+        wrong.add(uid, budget::digest_of(uid, &claim), &known);
+        wrong
+    }))
+}
+
+/// Whether a request identifies a person by a document.
+pub fn is_presented(key: Option<&PersonKey>, card_qr: &str) -> bool {
+    !card_qr.is_empty() || matches!(key, Some(PersonKey { key: Some(Key::Credential(_)) }))
+}
+
+/// Returns what VerifyCredential would say today about that document, or UNSPECIFIED if the agency may not ask. `holder` must be
+/// the whole record. The inner error is `GUESS_BUDGET`.
+pub fn check(
+    view: &LicensedView,
+    key: Option<&PersonKey>,
+    card_qr: &str,
+    holder: &Person,
+) -> Result<Result<(CredentialVerdict, FailedAttempts), Rejection>, Status> {
+    let (mut keys, issued_on) = match (card::parse(card_qr, ""), key.and_then(|key| key.key.as_ref())) {
+        (Ok(card), _) => (keys(&card.personal_id), Some(card.issued_on)),
+        (_, Some(Key::Credential(key))) => (vec![key.clone()], None),
+        _ => Default::default(),
+    };
+    keys.retain(|key| view.licence().may_check(key.r#type, "").is_ok());
+    let today = date::day_in_viet_nam(now_ms());
+    let recorded = keys.iter().filter_map(|key| holder.credential(key.r#type, &key.number));
+    let verdicts = recorded
+        .map(|it| (verdict_as_presented(holder, it, issued_on.as_ref(), &today), it.issued_on == issued_on));
+    let Some((verdict, _)) = verdicts.min_by_key(|(verdict, is_same)| misfit(*verdict, *is_same)) else {
+        let verdict =
+            if keys.is_empty() { CredentialVerdict::Unspecified } else { CredentialVerdict::Unknown };
+        return Ok(Ok((verdict, FailedAttempts::default())));
+    };
+    let verdict = as_far_as_known(view, holder, verdict, &today)?;
+    Ok(wrong_date(view, holder.uid, verdict, issued_on)?.map(|wrong| (verdict, wrong)))
+}
 
 /// Sets the key of a subject that has a QR code, and puts the card's claims before the caller's. Returns the number of claims that
 /// were added. `prefix` precedes the names of the subject's fields in a rejection.

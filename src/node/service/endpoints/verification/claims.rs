@@ -1,11 +1,14 @@
 //! Verify and BatchVerify, which look up people and compare the caller's claims, such as a name or a birth date, with their
 //! records. `domain::matching` does the comparison. All people in a batch are read at the same revision.
 
+use dancu_domain::fields::Fields;
+use dancu_domain::outcome::{self, Caveats};
 use dancu_domain::policy::Licence;
 use dancu_domain::{date, matching, validate};
 use dancu_proto::registry::{
-    Attribute, AttributeVerdict, BatchVerifyRequest, BatchVerifyResponse, Claim, GuessBudget, Operation,
-    Person, Rejection, Subject, SubjectResult, Verdict, VerifyRequest, VerifyResponse,
+    Attribute, AttributeVerdict, BatchVerifyRequest, BatchVerifyResponse, Caveat, Claim, CredentialVerdict,
+    GuessBudget, Operation, PartialDate, Person, PersonField, Rejection, Subject, SubjectResult, Verdict,
+    VerifyRequest, VerifyResponse, claim,
 };
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
@@ -26,10 +29,33 @@ pub async fn verify(call: &Lookup, request: &mut VerifyRequest) -> Result<Verify
     let need = |licence: &Licence| licence.may_verify_some(&subject.claims, field);
     let view = call.read(request.options.as_ref(), need).await?;
     card::keep_permitted(subject, from_card, view.licence());
-    let view = view.for_claims(subject.claims.iter());
+    let view = narrowed(view, std::slice::from_mut(subject));
     let (mut answer, wrong) = answer(call, &view, subject).await?;
     answer.guesses = charge_wrong_claims(call, &view, wrong).await?;
     Ok(answer)
+}
+
+/// Dates the claims about an age that have no date.
+pub fn date_ages(claims: &mut [Claim]) {
+    for claim in claims {
+        if let Some(claim::Value::Age(age)) = &mut claim.value {
+            age.on.get_or_insert_with(today);
+        }
+    }
+}
+
+pub fn today() -> PartialDate {
+    date::day_in_viet_nam(now_ms())
+}
+
+/// Completes the claims, and reduces the view to what the results depend on.
+fn narrowed(view: LicensedView, subjects: &mut [Subject]) -> LicensedView {
+    subjects.iter_mut().for_each(|subject| date_ages(&mut subject.claims));
+    let has_document = subjects.iter().any(|it| card::is_presented(it.key.as_ref(), &it.card_qr));
+    if has_document && view.licence().may(Operation::VerifyCredential, "").is_ok() {
+        return view;
+    }
+    view.for_claims(subjects.iter().flat_map(|subject| &subject.claims))
 }
 
 /// Returns the response for one person, and the failed attempts in it.
@@ -42,7 +68,9 @@ async fn answer(
     let found = call.single_person(view, key, "subject.key").await?;
     let (result, wrong) =
         judge(view, &call.access_record, subject, found)?.map_err(|refused| view.refusal(&refused))?;
-    let SubjectResult { all_match, verdicts, resolution, record_revision, standing, .. } = result;
+    let SubjectResult {
+        all_match, verdicts, resolution, record_revision, standing, outcome, caveats, ..
+    } = result;
     if !all_match && verdicts.iter().all(is_match) {
         call.access_record.set_result(disclosure::NOT_LIVING);
     }
@@ -55,22 +83,46 @@ async fn answer(
         living_required: view.licence().requires_living(),
         receipt: None,
         guesses: None,
+        outcome,
+        caveats,
     };
     Ok((response, wrong))
 }
 
 /// Verifies claims about several people, all read from the same view.
 pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<BatchVerifyResponse, Status> {
-    let BatchVerifyRequest { mut subjects, options, .. } = request;
+    let BatchVerifyRequest { subjects, options, .. } = request;
     validate::subjects(&subjects)?;
-    let from_cards: Vec<_> = subjects.iter_mut().map(|subject| card::expand(subject, "")).collect();
-    let claims = || subjects.iter().flat_map(|subject| &subject.claims);
-    let need = |licence: &Licence| licence.may_verify_some(claims(), "subjects");
+    let need = |licence: &Licence| {
+        // A card brings its own claims.
+        let on_cards = subjects.iter().filter_map(|it| dancu_domain::card::parse(&it.card_qr, "").ok());
+        let claims = || subjects.iter().flat_map(|subject| &subject.claims);
+        if subjects.iter().all(|subject| subject.card_qr.is_empty()) {
+            return licence.may_verify_some(claims(), "subjects");
+        }
+        let on_cards: Vec<Claim> = on_cards.flat_map(|card| card.claims).collect();
+        licence.may_verify_some(on_cards.iter().chain(claims()), "subjects")
+    };
     let view = call.read(options.as_ref(), need).await?;
     call.charge_quota(view.licence().agency(), subjects.len() as u64 - 1).await?;
-    let view = view.for_claims(claims());
+    let (meta, living_required) = (Some(call.meta_of_read(&view, 0)), view.licence().requires_living());
+    let results = verify_all(call, view, subjects).await?.into_iter().map(|(_, result)| result).collect();
+    call.sendable(BatchVerifyResponse { meta, results, living_required }, "subjects")
+}
+
+/// Verifies subjects whose number of claims is valid. Each result comes with the uid of the record that its key identified before any
+/// merge, or 0.
+///
+/// # Errors
+/// See [`LicensedView::failed`] and [`charge_wrong_claims`].
+pub async fn verify_all(
+    call: &Lookup,
+    view: LicensedView,
+    mut subjects: Vec<Subject>,
+) -> Result<Vec<(u64, SubjectResult)>, Status> {
+    let from_cards: Vec<_> = subjects.iter_mut().map(|subject| card::expand(subject, "")).collect();
+    let view = narrowed(view, &mut subjects);
     let licence = view.licence().clone();
-    let meta = call.meta_of_read(&view, 0);
     let access_record = call.access_record.clone();
     let results = call.run_batch(move || {
         let (mut results, mut wrong) = (Vec::with_capacity(subjects.len()), FailedAttempts::default());
@@ -83,44 +135,43 @@ pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<
         for (position, ((subject, from_card), fetched)) in
             subjects.iter().zip(from_cards).zip(fetched).enumerate()
         {
-            let (uid, result, more) = match from_card {
+            let (uids, result, more) = match from_card {
                 Ok(_) => result(&view, &access_record, subject, fetched, position)?,
-                Err(why) => (0, missing(position, why), FailedAttempts::default()),
+                Err(why) => ([0; 2], missing(position, why), FailedAttempts::default()),
             };
             wrong = wrong.and(more);
-            results.push((uid, result));
+            results.push((uids, result));
         }
         Ok((results, wrong))
     });
     let (results, wrong) = results.await?;
     let counted = call.charge(&licence, wrong).await?;
     call.access_record.withdraw_verdicts(|uid| counted.refused.contains_key(&uid));
-    let told =
-        results.into_iter().enumerate().map(|(position, (uid, result))| match counted.refused.get(&uid) {
-            Some(until_ms) => missing(position, budget::over_budget(*until_ms)),
-            None => SubjectResult { guesses: counted.left.get(&uid).copied(), ..result },
-        });
-    let living_required = licence.requires_living();
-    let answer = BatchVerifyResponse { meta: Some(meta), results: told.collect(), living_required };
-    call.sendable(answer, "subjects")
+    let told = results.into_iter().enumerate().map(|(position, ([uid, identified], result))| {
+        match counted.refused.get(&uid) {
+            Some(until_ms) => (0, missing(position, budget::over_budget(*until_ms))),
+            None => (identified, SubjectResult { guesses: counted.left.get(&uid).copied(), ..result }),
+        }
+    });
+    Ok(told.collect())
 }
 
-/// Returns the uid, the result and the failed attempts for one person in a batch.
+/// Returns the uids of the person and of the record that the key identified, the result, and the failed attempts.
 fn result(
     view: &LicensedView,
     access_record: &AccessRecordBuilder,
     subject: &Subject,
     fetched: Fetched,
     position: usize,
-) -> Result<(u64, SubjectResult, FailedAttempts), Status> {
+) -> Result<([u64; 2], SubjectResult, FailedAttempts), Status> {
     let found = match view.admit_fetched(subject.key.as_ref(), fetched, "key")? {
-        Err(why) => return Ok((0, missing(position, why), FailedAttempts::default())),
+        Err(why) => return Ok(([0; 2], missing(position, why), FailedAttempts::default())),
         Ok(found) => found,
     };
-    let uid = found.person.uid;
+    let uids = [found.person.uid, found.identified];
     Ok(match judge(view, access_record, subject, found)? {
-        Err(why) => (uid, missing(position, why), FailedAttempts::default()),
-        Ok((result, wrong)) => (uid, result, wrong),
+        Err(why) => (uids, missing(position, why), FailedAttempts::default()),
+        Ok((result, wrong)) => (uids, result, wrong),
     })
 }
 
@@ -129,23 +180,47 @@ fn judge(
     view: &LicensedView,
     access_record: &AccessRecordBuilder,
     subject: &Subject,
-    ResolvedPerson { person, resolution, standing }: ResolvedPerson,
+    ResolvedPerson { person, resolution, standing, .. }: ResolvedPerson,
 ) -> Result<Result<(SubjectResult, FailedAttempts), Rejection>, Status> {
-    Ok(compare_within_budget(view, &person, &subject.claims)?.map(|(verdicts, claims_match, wrong)| {
-        access_record.set_verdicts(person.uid, &verdicts);
-        let all_match = claims_match && disclosure::accepts(view.licence(), standing, &resolution);
-        let by_token = disclosure::is_token(subject.key.as_ref());
-        let result = SubjectResult {
-            all_match,
-            standing: disclosure::standing(standing, by_token || verdicts.iter().any(is_match)),
-            verdicts,
-            resolution: Some(disclosure::resolution(resolution, all_match || by_token)),
-            record_revision: view.licence().known(person.record_revision),
-            missing: None,
-            guesses: None,
+    let (key, disputed) = (subject.key.as_ref(), view.under_review(person.uid)?);
+    let (verdicts, claims_match, mut wrong) =
+        match compare_within_budget(view, &person, &subject.claims, disputed)? {
+            Ok(comparison) => comparison,
+            Err(refused) => return Ok(Err(refused)),
         };
-        (result, wrong)
-    }))
+    let (mut caveats, mut relied_on) = (view.caveats(), outcome::field_of(key));
+    if card::is_presented(key, &subject.card_qr) {
+        // Like the standing, the state of a document is only for a caller who knows its holder.
+        let mut verdict = CredentialVerdict::Unspecified;
+        if claims_match {
+            (verdict, wrong) = match card::check(view, key, &subject.card_qr, &person)? {
+                Ok(checked) => checked,
+                Err(refused) => return Ok(Err(refused)),
+            };
+        }
+        (caveats, relied_on) = (caveats.document(verdict), relied_on.with(PersonField::Credentials));
+    }
+    access_record.set_verdicts(person.uid, &verdicts);
+    let (all_match, by_token) = (
+        claims_match && disclosure::accepts(view.licence(), standing, &resolution),
+        disclosure::is_token(key),
+    );
+    let standing = disclosure::standing(standing, by_token || verdicts.iter().any(is_match));
+    let caveats = caveats.claims(&subject.claims, &verdicts, person.birth_date, today());
+    let (outcome, caveats) =
+        caveats.person(standing, resolution.cancelled, disputed, relied_on).conclude(all_match);
+    let result = SubjectResult {
+        all_match,
+        standing: standing.into(),
+        verdicts,
+        resolution: Some(disclosure::resolution(resolution, all_match || by_token)),
+        record_revision: view.licence().known(person.record_revision),
+        missing: None,
+        guesses: None,
+        outcome,
+        caveats,
+    };
+    Ok(Ok((result, wrong)))
 }
 
 fn is_match(verdict: &AttributeVerdict) -> bool {
@@ -157,7 +232,8 @@ fn missing(position: usize, why: Rejection) -> SubjectResult {
         "" => format!("subjects[{position}]"),
         field => format!("subjects[{position}].{field}"),
     };
-    SubjectResult { missing: Some(Rejection { field, ..why }), ..SubjectResult::default() }
+    let (outcome, caveats) = Caveats::NONE.with(Caveat::NotCompared, true).conclude(false);
+    SubjectResult { missing: Some(Rejection { field, ..why }), outcome, caveats, ..SubjectResult::default() }
 }
 
 /// Charges failed attempts to the guess budget, which must happen before the verdicts are sent. Returns the remaining budget if
@@ -180,7 +256,7 @@ pub async fn charge_wrong_claims(
 /// The verdicts on a person, whether all of them are MATCH, and the failed attempts.
 type Comparison = (Vec<AttributeVerdict>, bool, FailedAttempts);
 
-/// Compares claims about a person, provided that the agency has guess budget left.
+/// Compares claims about a person, provided that the agency has guess budget left. `disputed` are the fields under review.
 ///
 /// # Errors
 /// `GUESS_BUDGET` when the budget is exhausted. See also [`LicensedView::failed`].
@@ -188,17 +264,15 @@ pub fn compare_within_budget(
     view: &LicensedView,
     person: &Person,
     claims: &[Claim],
+    disputed: Fields,
 ) -> Result<Result<Comparison, Rejection>, Status> {
     // Check before comparing, because the duration of the comparison would leak information.
     if let Err(refused) = view.has_guesses_left(person.uid)? {
         return Ok(Err(refused));
     }
     let mut verdicts = compare(view, person, claims)?;
-    let disputed = view.under_review(person.uid)?;
     for verdict in verdicts.iter_mut().filter(|it| it.verdict() != Verdict::NotPermitted) {
-        let mut fields = matching::held_in(verdict.attribute())
-            .iter()
-            .chain(&[dancu_proto::registry::PersonField::PhysicalStatus]);
+        let mut fields = matching::held_in(verdict.attribute()).iter().chain(&[PersonField::PhysicalStatus]);
         verdict.under_review = fields.any(|field| disputed.has(*field));
     }
     let all_match = verdicts.iter().all(is_match);
@@ -217,7 +291,7 @@ pub fn compare_within_budget(
 fn compare(view: &LicensedView, person: &Person, claims: &[Claim]) -> Result<Vec<AttributeVerdict>, Status> {
     let (licence, level) = (view.licence(), view.level());
     let weakest = |attribute| licence.weakest(attribute).unwrap_or_default();
-    let today = date::day_in_viet_nam(now_ms());
+    let today = today();
     // Only the facts tell whether a person has no permanent residence, or it is unknown.
     let is_of_facts = |claim: &Claim| {
         claim.on.is_some()

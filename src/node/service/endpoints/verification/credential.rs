@@ -3,27 +3,27 @@
 use dancu_domain::card::{self, Card};
 use dancu_domain::command::Alias;
 use dancu_domain::date::surely_before;
-use dancu_domain::policy::{Licence, budget};
+use dancu_domain::fields::Fields;
+use dancu_domain::outcome::Caveats;
+use dancu_domain::policy::Licence;
 use dancu_domain::{credential, validate};
 use dancu_messages::{Message, api};
 use dancu_proto::error::{localizable, reject};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AttributeVerdict, Claim, Credential, CredentialKey, CredentialType, CredentialVerdict, ErrorReason,
-    Operation, PartialDate, Rejection, Verdict, VerifyCredentialRequest, VerifyCredentialResponse, claim,
+    AttributeVerdict, Caveat, Claim, Credential, CredentialKey, CredentialType, CredentialVerdict,
+    ErrorReason, Operation, PartialDate, PersonField, Rejection, Verdict, VerifyCredentialRequest,
+    VerifyCredentialResponse,
 };
 use tonic::Status;
 
-use super::card::replaced_by_qr;
+use super::card::{keys as card_keys, misfit, replaced_by_qr, wrong_date};
 use super::{claims, disclosure};
 use crate::service::budget::FailedAttempts;
 use crate::service::endpoints::credentials::as_far_as_known;
 use crate::service::lookup::Lookup;
 use crate::service::read::{LicensedView, ResolvedPerson};
 use crate::service::status;
-
-/// The types of card that have a QR code. The code does not say which of them it is printed on.
-const CARD_TYPES: [CredentialType; 2] = [CredentialType::IdentityCard, CredentialType::CitizenIdCard];
 
 /// A recorded document that the presented one may be, and the verdict if it is.
 struct Candidate {
@@ -39,7 +39,8 @@ pub async fn verify(
 ) -> Result<VerifyCredentialResponse, Status> {
     let (mut keys, card_claims) = presented(request)?;
     validate::holder_claims(&request.holder_claims)?;
-    let on = validate::day(request.on.as_ref(), "on")?;
+    let on = validate::day(Some(request.on.get_or_insert_with(claims::today)), "on")?;
+    claims::date_ages(&mut request.holder_claims);
     let field = if request.card_qr.is_empty() { "credential.type" } else { "card_qr" };
     let need = |licence: &Licence| {
         licence.may(Operation::VerifyCredential, "")?;
@@ -55,7 +56,10 @@ pub async fn verify(
     request.credential = keys.into_iter().find(is_found);
     let (mut response, wrong) = match found {
         Some(found) => judge(call, &view, request, found)?,
-        None => (unknown(call, &view), FailedAttempts::default()),
+        None => {
+            let is_cancelled = has_cancelled_id(call, &view, request).await?;
+            (unknown(call, &view, request, is_cancelled), FailedAttempts::default())
+        }
     };
     response.living_required = licence.requires_living();
     response.guesses = claims::charge_wrong_claims(call, &view, wrong).await?;
@@ -82,8 +86,20 @@ fn presented(request: &mut VerifyCredentialRequest) -> Result<(Vec<CredentialKey
     }
     let Card { personal_id, issued_on, claims } = card::parse(&request.card_qr, "card_qr")?;
     request.issued_on = Some(issued_on);
-    let key = |kind: CredentialType| CredentialKey { r#type: kind.into(), number: personal_id.clone() };
-    Ok((CARD_TYPES.map(key).into(), claims))
+    Ok((card_keys(&personal_id), claims))
+}
+
+/// Whether an unknown card has a canceled personal id, which Verify tells every agency that may verify a claim.
+async fn has_cancelled_id(
+    call: &Lookup,
+    view: &LicensedView,
+    request: &VerifyCredentialRequest,
+) -> Result<bool, Status> {
+    let is_card =
+        |key: &&CredentialKey| card_keys(&key.number).contains(key) && !request.holder_claims.is_empty();
+    let Some(card) = request.credential.as_ref().filter(is_card) else { return Ok(false) };
+    let found = call.person(view, &Key::PersonalId(card.number.clone()).into(), "credential").await?;
+    Ok(found.is_ok_and(|found| found.resolution.cancelled))
 }
 
 /// Looks up the documents with these keys, and returns the one whose issue date fits best.
@@ -145,17 +161,6 @@ async fn holder(
     }
 }
 
-/// Ranks a candidate; the lowest rank wins. REPLACED outranks a document that merely does not contradict the date. Otherwise a lost
-/// card would pass as the holder's other card, if that one is recorded without an issue date.
-fn misfit(verdict: CredentialVerdict, has_same_issue_date: bool) -> u8 {
-    match verdict {
-        _ if has_same_issue_date => 0,
-        CredentialVerdict::Replaced => 1,
-        CredentialVerdict::Unknown => 3,
-        _ => 2,
-    }
-}
-
 /// Returns the response for a recorded document, and the failed attempts in it.
 fn judge(
     call: &Lookup,
@@ -164,21 +169,17 @@ fn judge(
     Candidate { holder, document, verdict }: Candidate,
 ) -> Result<(VerifyCredentialResponse, FailedAttempts), Status> {
     use CredentialVerdict::{InForce, IssueDateRequired, Replaced, Unknown};
-    let ResolvedPerson { person, resolution, standing } = holder;
-    let mut wrong_date = FailedAttempts::default();
-    if matches!(verdict, Replaced | Unknown) {
-        let known = view.earlier_attempts(person.uid)?.map_err(|refused| view.refusal(&refused))?;
-        // No attribute stands for an issue date, so this digest differs from those of real claims.
-        let claim = Claim { value: request.issued_on.map(claim::Value::Date), ..Claim::default() };
-        wrong_date.add(person.uid, budget::digest_of(person.uid, &claim), &known);
-    }
+    let ResolvedPerson { person, resolution, standing, .. } = holder;
+    let wrong_date = wrong_date(view, person.uid, verdict, request.issued_on)?
+        .map_err(|refused| view.refusal(&refused))?;
     if verdict == Unknown {
-        return Ok((unknown(call, view), wrong_date));
+        return Ok((unknown(call, view, request, false), wrong_date));
     }
+    let disputed = view.under_review(person.uid)?;
     let (holder_verdicts, claims_match, wrong) = if may_concern_former_owner(request, &document, verdict) {
         (request.holder_claims.iter().map(not_compared).collect(), false, FailedAttempts::default())
     } else {
-        claims::compare_within_budget(view, &person, &request.holder_claims)?
+        claims::compare_within_budget(view, &person, &request.holder_claims, disputed)?
             .map_err(|refused| view.refusal(&refused))?
     };
     let matches = claims_match && verdict == InForce;
@@ -189,6 +190,11 @@ fn judge(
         verdict.as_str_name()
     });
     call.access_record.set_verdicts(person.uid, &holder_verdicts);
+    let has_cancelled_id = resolution.cancelled || person.cancelled_personal_ids.contains(&document.number);
+    let (outcome, caveats) = caveats(view, request, verdict)
+        .claims(&request.holder_claims, &holder_verdicts, person.birth_date, claims::today())
+        .person(standing, has_cancelled_id, disputed, Fields::NONE.with(PersonField::Credentials))
+        .conclude(all_match);
     // The presented document may not be the recorded one, whose expiry date would hint at its issue date.
     let shown =
         if matches!(verdict, Replaced | IssueDateRequired) { Credential::default() } else { document };
@@ -201,6 +207,8 @@ fn judge(
         holder_verdicts,
         resolution: Some(disclosure::resolution(resolution, all_match)),
         standing: standing.into(),
+        outcome,
+        caveats,
         ..VerifyCredentialResponse::default()
     };
     Ok((response, wrong.and(wrong_date)))
@@ -229,11 +237,24 @@ fn not_compared(claim: &Claim) -> AttributeVerdict {
     }
 }
 
-fn unknown(call: &Lookup, view: &LicensedView) -> VerifyCredentialResponse {
+fn caveats(view: &LicensedView, request: &VerifyCredentialRequest, verdict: CredentialVerdict) -> Caveats {
+    view.caveats().document(verdict).with(Caveat::OtherDate, request.on != Some(claims::today()))
+}
+
+fn unknown(
+    call: &Lookup,
+    view: &LicensedView,
+    request: &VerifyCredentialRequest,
+    has_cancelled_id: bool,
+) -> VerifyCredentialResponse {
+    let caveats = caveats(view, request, CredentialVerdict::Unknown);
+    let (outcome, caveats) = caveats.with(Caveat::IdCancelled, has_cancelled_id).conclude(false);
     call.access_record.set_result(CredentialVerdict::Unknown.as_str_name());
     VerifyCredentialResponse {
         meta: Some(call.meta_of_read(view, 0)),
         verdict: CredentialVerdict::Unknown.into(),
+        outcome,
+        caveats,
         ..VerifyCredentialResponse::default()
     }
 }

@@ -22,12 +22,8 @@ pub fn accepts(licence: &Licence, standing: Standing, resolution: &KeyResolution
 }
 
 /// The standing for a response. `knows_person` is true if the caller has shown that it knows the person.
-pub fn standing(standing: Standing, knows_person: bool) -> i32 {
-    if knows_person || defect::has(Defect::StandingForAll) {
-        standing.into()
-    } else {
-        Standing::Unspecified.into()
-    }
+pub fn standing(standing: Standing, knows_person: bool) -> Standing {
+    if knows_person || defect::has(Defect::StandingForAll) { standing } else { Standing::Unspecified }
 }
 
 /// Whether a request identifies the person by a token, which only a caller that knows the person can have.

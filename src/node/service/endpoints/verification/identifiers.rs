@@ -2,12 +2,13 @@
 //! takes a canceled personal id and returns the numbers that replaced it.
 
 use dancu_domain::command::Alias;
+use dancu_domain::fields::Fields;
 use dancu_domain::policy::{Licence, budget};
 use dancu_domain::validate;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Attribute, Claim, ErrorReason, IdentifierLink, IdentifierStatus, Person, PersonField,
+    Attribute, Caveat, Claim, ErrorReason, IdentifierLink, IdentifierStatus, Person, PersonField,
     ResolveIdentifierRequest, ResolveIdentifierResponse, VerifyIdentifierLinkRequest,
     VerifyIdentifierLinkResponse,
 };
@@ -29,14 +30,21 @@ pub async fn link(
     let need = |licence: &Licence| licence.may_verify(&[Attribute::OldIdNumber], "old_id_number");
     let view = call.read(request.options.as_ref(), need).await?;
     let key = Key::PersonalId(request.personal_id.clone()).into();
-    let ResolvedPerson { person, resolution, standing } =
+    let ResolvedPerson { person, resolution, standing, .. } =
         match call.person(&view, &key, "personal_id").await? {
             Ok(found) => found,
             Err(nobody) if nobody.reason() == ErrorReason::PersonNotFound => {
                 let meta = Some(call.meta_of_read(&view, 0));
                 let link = IdentifierLink::NotLinked;
                 call.access_record.set_result(link.as_str_name());
-                return Ok(VerifyIdentifierLinkResponse { meta, link: link.into(), ..Default::default() });
+                let (outcome, caveats) = view.caveats().with(Caveat::Mismatch, true).conclude(false);
+                return Ok(VerifyIdentifierLinkResponse {
+                    meta,
+                    link: link.into(),
+                    outcome,
+                    caveats,
+                    ..Default::default()
+                });
             }
             Err(refused) => return Err(view.refusal(&refused)),
         };
@@ -61,13 +69,23 @@ pub async fn link(
         IdentifierLink::NotLinked
     };
     call.access_record.set_result(link.as_str_name());
+    let standing = disclosure::standing(standing, link != IdentifierLink::NotLinked);
+    let relied_on = Fields::from_iter([PersonField::PersonalId, PersonField::OldIdNumbers]);
+    let (outcome, caveats) = view
+        .caveats()
+        .with(Caveat::Mismatch, link == IdentifierLink::NotLinked)
+        .with(Caveat::SharedNumber, link == IdentifierLink::Ambiguous)
+        .person(standing, resolution.cancelled, view.under_review(person.uid)?, relied_on)
+        .conclude(link == IdentifierLink::Linked);
     claims::charge_wrong_claims(call, &view, wrong).await?;
     Ok(VerifyIdentifierLinkResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),
         link: link.into(),
         resolution: Some(disclosure::resolution(resolution, link == IdentifierLink::Linked)),
-        standing: disclosure::standing(standing, link != IdentifierLink::NotLinked),
+        standing: standing.into(),
         receipt: None,
+        outcome,
+        caveats,
     })
 }
 

@@ -11,7 +11,7 @@
 //! | `receipts` | VerifyReceipt |
 //!
 //! The methods share `disclosure`, which decides when a response has the person's standing and token, and `card`, which expands
-//! the QR code of an identity card.
+//! the QR code of an identity card and checks the document that identified a person. `domain::outcome` sums up each result.
 
 mod card;
 mod claims;
@@ -28,6 +28,7 @@ use dancu_proto::registry::{
 use futures::stream::BoxStream;
 use tonic::{Request, Response, Status, Streaming};
 
+pub(super) use self::claims::verify_all;
 use crate::service::dispatch;
 
 service! {
@@ -53,7 +54,7 @@ service! {
             &self,
             request: Request<VerifyReceiptRequest>,
         ) -> Result<Response<VerifyReceiptResponse>, Status> {
-            // The method reads no person's data and has no context, but a forged receipt is worth an audit record.
+            // The method reads no person's data, but a forged receipt is worth an audit record.
             self.lookup(request, receipts::verify).await
         }
     }

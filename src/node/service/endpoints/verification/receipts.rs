@@ -8,6 +8,9 @@ use dancu_store::receipt::{Checked, attested, check};
 
 /// Checks whether a receipt is genuine.
 pub async fn verify(call: &Lookup, request: VerifyReceiptRequest) -> Result<VerifyReceiptResponse, Status> {
+    if request.context.is_some() {
+        call.identify_reader(request.context.as_ref())?;
+    }
     let keys = call.within(call.shared.node.receipt_keys()).await?;
     let answer = match check(&request.receipt, &keys) {
         Ok(checked) => valid(&checked),

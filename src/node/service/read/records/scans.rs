@@ -6,13 +6,16 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use dancu_domain::feed::PersonChange;
+use dancu_domain::feed::roster::Slot;
 use dancu_domain::fields::Fields;
+use dancu_domain::policy::PolicyKey;
 use dancu_domain::protection::Resend;
 use dancu_proto::registry::{ConsentRecord, Person, PersonField};
 use dancu_proto::store::PersonRow;
+use dancu_proto::store::policy_row::Row;
 
 use super::{Hidden, Records, Sight};
-use crate::raft::{ChangeScan, ReadError, ScanLimit};
+use crate::raft::{AsOf, ChangeScan, ReadError, ScanLimit};
 
 /// Changes as the caller may see them.
 pub(in crate::service) struct Changes {
@@ -150,6 +153,39 @@ impl Records {
         is_wanted: impl Fn(&ConsentRecord) -> bool,
     ) -> Result<(Vec<u64>, Option<u64>), ReadError> {
         Ok(self.state.consenting_from(uid, limit, is_wanted)?)
+    }
+
+    /// See [`Subscribed::has_kept_standing`](dancu_domain::feed::subscriptions::Subscribed::has_kept_standing).
+    pub fn has_kept_standing(&self, uid: u64, since: u64, mut until: u64) -> Result<bool, ReadError> {
+        let mut standing = None;
+        // No cursor is older than the history, so the deleted versions were all sent.
+        loop {
+            let then = match self.state.clone().of_fields(Fields::ALL).at(AsOf::Revision(until)) {
+                Err(ReadError::AsOf(_)) => break,
+                then => then?,
+            };
+            let Some(version) = then.person(uid)?.and_then(|row| row.person) else { break };
+            if version.merged_into != 0 || *standing.get_or_insert(version.standing()) != version.standing() {
+                return Ok(false);
+            }
+            if version.record_revision <= since {
+                break;
+            }
+            until = version.record_revision - 1;
+        }
+        Ok(true)
+    }
+
+    pub fn has_consent_index(&self) -> Result<bool, ReadError> {
+        Ok(self.state.has_consent_index()?)
+    }
+
+    pub fn roster(&self, name: &str, from: Slot, limit: usize) -> Result<Vec<Slot>, ReadError> {
+        Ok(self.state.roster(name, from, limit)?)
+    }
+
+    pub fn policy_row(&self, key: &PolicyKey) -> Result<Option<Row>, ReadError> {
+        Ok(self.state.policy_row(key)?)
     }
 
     pub fn deleted_consents_until_ms(&self) -> Result<u64, ReadError> {

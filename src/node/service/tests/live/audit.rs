@@ -18,7 +18,7 @@ use dancu_store::audit::verify::Check;
 use dancu_store::audit::{self, merkle};
 
 /// The methods that read the registry.
-const LOOKUPS: [&str; 24] = [
+const LOOKUPS: [&str; 25] = [
     "Audit/DiscloseAccesses",
     "ChangeFeed/Follow",
     "ChangeRequests/GetChangeRequest",
@@ -36,6 +36,7 @@ const LOOKUPS: [&str; 24] = [
     "PopulationRegistry/ReadPersonHistory",
     "Residents/ListResidents",
     "Statistics/CountEvents",
+    "Subscriptions/Subscribe",
     "Verification/BatchVerify",
     "Verification/ResolveIdentifier",
     "Verification/Verify",
@@ -60,7 +61,7 @@ const TRAIL: [&str; 9] = [
 ];
 
 /// The methods that write, or check a write. See `write_log.rs` and `write_audit.rs`.
-const WRITES: [&str; 34] = [
+const WRITES: [&str; 35] = [
     "ChangeRequests/DecideChangeRequest",
     "ChangeRequests/SubmitChangeRequest",
     "PopulationRegistry/WriteStream",
@@ -92,6 +93,7 @@ const WRITES: [&str; 34] = [
     "PopulationRegistry/SetPersonStatus",
     "PopulationRegistry/SetProtection",
     "PopulationRegistry/UpdatePerson",
+    "Subscriptions/Unsubscribe",
     "UinManagement/CancelUin",
     "UinManagement/GenerateUin",
     "UinManagement/ReissueUin",

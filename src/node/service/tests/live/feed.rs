@@ -5,9 +5,9 @@ use dancu_proto::registry::consent_client::ConsentClient;
 use dancu_proto::registry::feed_item::Change;
 use dancu_proto::registry::policy_client::PolicyClient;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, ApplyPoliciesRequest, ConsentRecord, DeleteFeedRequest, Feed, FeedCursor,
-    FollowRequest, FollowResponse, GrantConsentRequest, LegalBasis, ListFeedsRequest, PersonField,
-    PutFeedRequest, SnapshotReason, WithdrawConsentRequest,
+    AccessPolicy, Agency, ApplyPoliciesRequest, CommitEventRequest, ConsentRecord, Death, DeleteFeedRequest,
+    Event, Feed, FeedCursor, FeedMoment, FollowRequest, FollowResponse, GrantConsentRequest, LegalBasis,
+    ListFeedsRequest, PersonField, PutFeedRequest, SnapshotReason, Standing, WithdrawConsentRequest, event,
 };
 use dancu_runtime::machine::now_ms;
 use tonic::Streaming;
@@ -229,13 +229,13 @@ async fn snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor() 
     server.shutdown().await;
 }
 
-/// A consent ends when it is withdrawn, or when it expires, which involves no write.
+/// A consent ends when it is withdrawn, when the person dies, or when it expires, which involves no write.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn feed_by_consent_drops_people_after_their_consents_end() {
     let server = Server::ready(LimitsConfig::default()).await;
     server.put_feed_by(LegalBasis::Consent, &[PersonField::BirthName]).await;
     let mut consents = ConsentClient::new(server.channel.clone());
-    for (serial, left_ms) in [(1, 1_000_000), (2, 1_000_000), (3, 1_500)] {
+    for (serial, left_ms) in [(1, 1_000_000), (2, 1_000_000), (3, 1_500), (4, 1_000_000)] {
         let (uid, _) = server.create(&format!("r{serial}"), person(serial)).await.unwrap();
         let consent = ConsentRecord {
             consent_id: format!("c{serial}"),
@@ -249,24 +249,39 @@ async fn feed_by_consent_drops_people_after_their_consents_end() {
         let (context, key) = (Some(context(&format!("g{serial}"))), Some(key(Key::PersonUid(uid))));
         consents.grant(GrantConsentRequest { context, key, consent: Some(consent) }).await.unwrap();
     }
-    server.create("r4", person(4)).await.unwrap();
+    server.create("r5", person(5)).await.unwrap();
     let (mut held, mut messages) = (ConsumerCopy::default(), server.follow(None).await);
-    take_until(&mut messages, &mut held, 4).await;
+    take_until(&mut messages, &mut held, 5).await;
     assert!(
-        held.people.contains_key(&1) && !held.people.contains_key(&4),
+        held.people.contains_key(&1) && !held.people.contains_key(&5),
         "people without consent are not sent"
     );
+    // Before cluster version 6, a cursor had a position in the log.
+    let earlier =
+        Some(FeedMoment { log_index: 1 << 30, log_ms: now_ms() - 1_000, clock_ms: now_ms() - 1_000 });
+    let cursor = held.cursor.clone().map(|cursor| FeedCursor { consents: earlier, ..cursor });
+    let mut upgraded = ConsumerCopy { cursor, people: held.people.clone(), ..held };
+    let death = Death {
+        person: Some(key(id(4))),
+        on: Some(PartialDate { year: 2026, month: 1, day: 1 }),
+        missing: false,
+    };
+    let event = Some(Event { event: Some(event::Event::Death(death)), ..Event::default() });
+    server.registry().commit_event(CommitEventRequest { context: Some(context("d")), event }).await.unwrap();
     let withdraw = WithdrawConsentRequest { context: Some(context("w")), consent_id: "c2".to_owned() };
     consents.withdraw(withdraw).await.unwrap();
-    // If a cursor's last consent check is old, the next check happens immediately.
-    let deadline = Instant::now() + TIMEOUT;
-    while held.people.keys().ne([&1]) {
-        assert!(Instant::now() < deadline, "still there: {:?}", held.people.keys());
-        let mut cursor = held.cursor.clone().unwrap();
-        cursor.consents.as_mut().unwrap().clock_ms -= 20_000;
-        let mut messages = server.follow(Some(cursor)).await;
-        held.take(messages.message().await.unwrap().unwrap());
+    let (mut resumed, mut dead) = (server.follow(upgraded.cursor.clone()).await, Vec::new());
+    for (held, messages) in [(&mut held, &mut messages), (&mut upgraded, &mut resumed)] {
+        let deadline = Instant::now() + TIMEOUT;
+        while held.people.keys().ne([&1]) {
+            assert!(Instant::now() < deadline, "still there: {:?}", held.people.keys());
+            let message = messages.message().await.unwrap().unwrap();
+            dead.extend(
+                message.items.iter().filter(|it| it.standing() == Standing::Deceased).map(|it| it.person_uid),
+            );
+            held.take(message);
+        }
+        assert!(held.snapshots == 1 && dead.contains(&4) && dead.drain(..).all(|uid| uid == 4));
     }
-    assert_eq!(held.snapshots, 1);
     server.shutdown().await;
 }

@@ -9,8 +9,9 @@ mod messages;
 mod officers;
 mod past;
 mod protection;
-mod questions;
+pub(super) mod questions;
 mod search;
+mod subscriptions;
 mod tokens;
 mod types;
 

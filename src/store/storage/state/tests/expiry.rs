@@ -1,5 +1,6 @@
 //! Tests which rows of the policy table expire, and that nothing refers to them afterwards.
 
+use dancu_domain::feed::roster::{self, Slot};
 use dancu_domain::policy::PolicyKey;
 use dancu_proto::registry::{ChangeRequest, ConsentRecord};
 use dancu_proto::store::policy_row::Row as Kind;
@@ -71,4 +72,40 @@ fn rows_are_deleted_when_they_are_due_and_not_before() {
         assert_eq!(keys(&disk.store, Table::Policy), expected, "day {day}");
     }
     assert_eq!(disk.store.view().deleted_consents_until_ms().unwrap(), 40 * DAY_MS);
+}
+
+#[test]
+fn earlier_consents_join_their_roster_in_steps_and_leave_it_when_they_are_deleted() {
+    let (disk, mut log) = (Disk::new(), Log::default());
+    apply_on(&disk, &mut log, 1, []);
+    let (mut staged, (position, earliest_expiry)) = (Rows::default(), disk.store.position_to_decide_on());
+    for person_uid in 1..=300 {
+        let (consent_id, agency_id) = (format!("c{person_uid}"), "BANK".into());
+        let consent =
+            ConsentRecord { consent_id, agency_id, person_uid, until_ms: 5 * DAY_MS, ..Default::default() };
+        let id = &consent.consent_id;
+        for key in [PolicyKey::Consent(id.clone()), PolicyKey::ConsentOf(person_uid, id.clone())] {
+            staged.put(&policy_key(&key), &PolicyRow { row: Some(Kind::Consent(consent.clone())) });
+        }
+    }
+    let changes = changes::encode(&position, &position, &staged.into(), earliest_expiry, None);
+    disk.store.apply(&[log.push(Payload::Changes(changes.encode_to_vec().into()))]).unwrap();
+    for members in [256, 300] {
+        assert!(!disk.store.view().has_consent_index().unwrap());
+        apply_on(&disk, &mut log, 2, [Op::IndexConsents(Blank {})]);
+        for from in
+            [Slot::Member(0), Slot::Change { sequence: 0, member: 0 }, Slot::Due { at_ms: 1, member: 0 }]
+        {
+            assert_eq!(disk.store.view().roster("BANK", from, 1_000).unwrap().len(), members);
+        }
+    }
+    assert!(disk.store.view().has_consent_index().unwrap());
+
+    let mut from = Some(Vec::new());
+    while let Some(start) = from {
+        let (due, next) = disk.store.due_rows(&start, 16 * DAY_MS, 6 * DAY_MS).unwrap();
+        apply_on(&disk, &mut log, 16, [Op::ExpireRows(due)]);
+        from = next;
+    }
+    assert_eq!(keys(&disk.store, Table::Policy), [policy_key(&roster::key("BANK", Slot::Head))]);
 }

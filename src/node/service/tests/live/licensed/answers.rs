@@ -109,7 +109,7 @@ pub fn limit(
     }
 }
 
-/// Whether two responses differ in the person's standing, and in nothing but what follows from it for the person's documents.
+/// Whether two responses differ in the person's standing, and in nothing but what follows from it for the outcome and the person's documents.
 pub fn differ_in_standing(
     method: &str,
     one: &Result<String, String>,
@@ -122,8 +122,11 @@ pub fn differ_in_standing(
         let names = ["/verdict", "/verdicts", "/all_match", "/receipt/jws/result", "/receipt/jws/all_match"];
         method.contains("Credential") && names.contains(path)
     };
+    let is_outcome = |path: &&str| path.ends_with("/outcome") || path.ends_with("/caveats");
     paths.iter().any(is_standing)
-        && paths.iter().all(|path| is_standing(path) || is_verdict(path) || path.is_empty())
+        && paths
+            .iter()
+            .all(|path| is_standing(path) || is_verdict(path) || is_outcome(path) || path.is_empty())
 }
 
 /// Whether a write changed something.
@@ -138,7 +141,9 @@ fn common(line: &str) -> Option<&str> {
     let name = path.rsplit('/').next().unwrap_or_default();
     let is_time = name.ends_with("_ms") || name == "iat";
     let is_id = value.split_once('-').is_some_and(|(day, hash)| day.len() == 8 && hash.len() == 8);
-    (!OWN.contains(&name)).then_some(if is_time || is_id { path } else { line })
+    // The node chooses this ID for a change of subscriptions.
+    let is_random = name == "request_id" && value.len() == 32;
+    (!OWN.contains(&name)).then_some(if is_time || is_id || is_random { path } else { line })
 }
 
 /// Replaces a signed value in a line with its decoded content.

@@ -30,6 +30,7 @@ pub const CHECK_WRITE: &str = "PopulationRegistry/CheckWrite";
 
 pub const SUBMIT: &str = "ChangeRequests/SubmitChangeRequest";
 pub const DECIDE: &str = "ChangeRequests/DecideChangeRequest";
+pub const SUBSCRIBE: &str = "Subscriptions/Subscribe";
 pub const RESIDENTS: &str = "Residents/ListResidents";
 
 /// Stands for the ID of the agency's latest change request.
@@ -115,6 +116,14 @@ fn about_the_past(of: &About, key: Option<PersonKey>, options: Option<ReadOption
     VerifyRequest { context: fresh(), subject, receipt: false, options }.encode_to_vec()
 }
 
+/// A subscription for two years.
+pub fn subscription(feed: &str, reference: &str, subject: Subject) -> SubscribeRequest {
+    let today = dancu_domain::date::day_in_viet_nam(dancu_runtime::machine::now_ms());
+    let until = Some(PartialDate { year: today.year + 2, month: 1, day: 1 });
+    let subscriptions = vec![Subscription { reference: reference.into(), subject: Some(subject), until }];
+    SubscribeRequest { context: fresh(), feed: feed.into(), subscriptions }
+}
+
 /// A verification that asks for a receipt.
 pub fn with_receipt(of: &About) -> VerifyRequest {
     VerifyRequest { context: fresh(), subject: Some(subject(of)), receipt: true, options: None }
@@ -124,6 +133,7 @@ pub fn with_receipt(of: &About) -> VerifyRequest {
 fn verifications(of: &About) -> Vec<Question> {
     let (key, unknown) = (|| by_uid(of.uid), || "001190999999".to_owned());
     let subject = || subject(of);
+    let reference = format!("r{}", of.uid);
     let verify = || VerifyRequest { receipt: false, ..with_receipt(of) };
     vec![
         ("Verification/Verify", verify().encode_to_vec()),
@@ -135,6 +145,8 @@ fn verifications(of: &About) -> Vec<Question> {
         ("Verification/ResolveIdentifier", ResolveIdentifierRequest { context: fresh(), personal_id: unknown(), options: None }.encode_to_vec()),
         ("Verification/VerifyHousehold", VerifyHouseholdRequest { context: fresh(), person: key(), other: by_uid(of.other), ..Default::default() }.encode_to_vec()),
         ("Verification/VerifyReceipt", Vec::new()),
+        (SUBSCRIBE, subscription("customers", &reference, subject()).encode_to_vec()),
+        ("Subscriptions/Unsubscribe", UnsubscribeRequest { context: fresh(), feed: "customers".into(), references: vec![reference.clone()] }.encode_to_vec()),
         ("UinManagement/CheckUinStructure", Vec::new()),
     ]
 }
@@ -257,7 +269,7 @@ pub fn reports(of: &About) -> Vec<Question> {
         (RESIDENTS, residents(ResidenceKind::Permanent).encode_to_vec()),
         (RESIDENTS, residents(ResidenceKind::Temporary).encode_to_vec()),
         ("Statistics/CountPopulation", CountPopulationRequest { context: fresh(), exact: true, by, ..Default::default() }.encode_to_vec()),
-        (SUBMIT, SubmitChangeRequestRequest { context: fresh(), key: by_uid(of.uid), fields, evidence: "a passport".into(), write: None }.encode_to_vec()),
+        (SUBMIT, SubmitChangeRequestRequest { context: fresh(), key: by_uid(of.uid), fields, evidence: "a passport".into(), ..Default::default() }.encode_to_vec()),
         list(false),
         step(ChangeRequestAction::Accept, None),
         ("Verification/Verify", with_receipt(of).encode_to_vec()),

@@ -3,7 +3,7 @@
 //! Two registries are identical except for one field of one person. An agency without permission for that field sends the same
 //! requests to both. In half of the runs, the agency identifies people by tokens (pseudonymous ids). The test compares the
 //! responses. If they are all equal, nothing that the agency derives from them can reveal the field. This covers differences
-//! between statistics, counts of failed attempts, ids, revisions, the contents of receipts, and disclosed accesses.
+//! between statistics, subscriptions, counts of failed attempts, ids, revisions, the contents of receipts, and disclosed accesses.
 //!
 //! Responses may differ only in the ways that `docs/reference/disclosure.md` documents, and each of these must leave evidence:
 //!
@@ -29,9 +29,11 @@ use dancu_domain::matching;
 use dancu_domain::population::{PEOPLE, Population};
 use dancu_domain::statistics::FIELDS;
 use dancu_proto::registry::change_feed_client::ChangeFeedClient;
+use dancu_proto::registry::subscriptions_client::SubscriptionsClient;
 use dancu_proto::registry::{
-    Address, Feed, FeedCursor, FindPersonsResponse, FollowRequest, FollowResponse, ListResidentsRequest,
-    PutFeedRequest, UnitEdition, VerifyReceiptRequest, VerifyResponse,
+    Address, Feed, FeedCursor, FeedMoment, FindPersonsResponse, FollowRequest, FollowResponse,
+    ListResidentsRequest, PutFeedRequest, UnitEdition, UnsubscribeRequest, VerifyReceiptRequest,
+    VerifyResponse,
 };
 use dancu_testkit::seeds::{repeat, seeds};
 use prost::Message as _;
@@ -44,7 +46,7 @@ use super::answers::{
     lines_only_in, normalized,
 };
 use super::questions::{
-    About, CHECK_WRITE, RESIDENTS, SUBMIT, by_uid, commune_of, fresh, questions, with_receipt,
+    About, CHECK_WRITE, RESIDENTS, SUBMIT, by_uid, commune_of, fresh, questions, subscription, with_receipt,
 };
 use super::types::{KnownValues, Types, with_field_of};
 use super::{raw, *};
@@ -67,6 +69,9 @@ const OWN_PEOPLE: u64 = 21 * 50;
 const NUMBERS: [PersonField; 3] =
     [PersonField::PersonalId, PersonField::CancelledPersonalIds, PersonField::OldIdNumbers];
 
+/// The feed whose only subscription is to the person of the current seed.
+const FOLLOWED: &str = "followed";
+
 /// The outcome of a seed that has nothing to test, because the field could be changed in only one registry.
 const NONE: &str = "no case";
 
@@ -85,6 +90,8 @@ struct Registers {
     asked: BTreeSet<&'static str>,
     /// The number of successful requests that identified someone by a token.
     by_token: u64,
+    /// The number of seeds in which the feed of subscriptions had an item.
+    subscribed: u64,
     /// The lowest uid of the current seed's people.
     first_uid: u64,
 }
@@ -114,17 +121,22 @@ impl Registers {
             types: Types::new(),
             asked: BTreeSet::new(),
             by_token: 0,
+            subscribed: 0,
             first_uid: 0,
         };
         for server in &registers.servers {
-            // The feed is created first, while the agency has broader permissions than any seed gives it.
-            let everything: Vec<i32> = fields().map(Into::into).collect();
-            server
-                .put(AccessPolicy { read: everything.clone(), sensitive: true, ..narrow() }, agency())
-                .await;
-            let (name, agency_id, purpose) = ("all".into(), AGENCY.into(), "a feed".into());
-            let feed = Some(Feed { name, agency_id, purpose, fields: everything, ..Feed::default() });
-            ChangeFeedClient::new(server.channel.clone()).put_feed(PutFeedRequest { feed }).await.unwrap();
+            // The feeds are created first, while the agency has broader permissions than any seed gives it.
+            server.put(broad(), agency()).await;
+            for (name, max_subscriptions) in [("all", 0), (FOLLOWED, 1), ("customers", 100_000)] {
+                let (name, agency_id, purpose, fields) =
+                    (name.into(), AGENCY.into(), "a feed".into(), broad().read);
+                let feed =
+                    Some(Feed { name, agency_id, purpose, fields, max_subscriptions, ..Feed::default() });
+                ChangeFeedClient::new(server.channel.clone())
+                    .put_feed(PutFeedRequest { feed })
+                    .await
+                    .unwrap();
+            }
         }
         registers
     }
@@ -186,6 +198,7 @@ impl Registers {
             }
             let Ok(added) = add(&self.servers[0], twisted.clone()).await else { continue };
             assert_eq!(added, (uid, revision), "both registers have the same uids");
+            self.subscribe(uid).await;
             if random.random() {
                 // The field has changed, in both registers.
                 let path = hidden.as_str_name().trim_start_matches("PERSON_FIELD_").to_lowercase();
@@ -204,6 +217,21 @@ impl Registers {
             return Some(Case { about: About { uid, other, like, revision }, known, hidden });
         }
         panic!("seed {seed}: no other value of any field is valid")
+    }
+
+    /// Makes this person the only one in the feed [`FOLLOWED`]. Replaces the agency's permissions.
+    async fn subscribe(&self, uid: u64) {
+        for server in &self.servers {
+            server.put(broad(), agency()).await;
+            let mut client = SubscriptionsClient::new(server.channel.clone());
+            let end =
+                UnsubscribeRequest { context: fresh(), feed: FOLLOWED.into(), references: vec!["r".into()] };
+            client.unsubscribe(end).await.unwrap();
+            let name = server.read(Key::PersonUid(uid), ReadOptions::default()).await.unwrap().full_name();
+            let asked = subscription(FOLLOWED, "r", super::subscriptions::called(uid, &name));
+            let result = client.subscribe(asked).await.unwrap().into_inner().results.remove(0);
+            assert!(result.subscribed, "{:?}", result.rejected);
+        }
     }
 
     /// Gives the agency random permissions that exclude the hidden field, with or without tokens.
@@ -253,6 +281,28 @@ impl Registers {
         policy
     }
 
+    /// Compares what the feeds send since a revision.
+    async fn compare_feeds(&mut self, hidden: PersonField, revision: u64) -> Result<(), String> {
+        for feed in ["all", FOLLOWED] {
+            let followed = async |n| {
+                // Every item has the standing.
+                let is_free = |line: &str| {
+                    hidden == PersonField::PhysicalStatus
+                        && ["/standing=", "/events="].iter().any(|it| line.contains(it))
+                };
+                let items = self.followed(n, feed, revision).await;
+                items.map(|text| text.lines().filter(|line| !is_free(line)).collect::<Vec<_>>().join("\n"))
+            };
+            let (one, other) = tokio::join!(followed(0), followed(1));
+            self.subscribed += u64::from(one.as_ref().is_ok_and(|text| text.contains("/reference=")));
+            if one != other {
+                let [one, other] = [lines_only_in(&one, &other), lines_only_in(&other, &one)];
+                return Err(format!("the feed {feed} tells {hidden:?}\n{one}\n--- other\n{other}"));
+            }
+        }
+        Ok(())
+    }
+
     /// Sends the requests of one seed to both registries and compares the responses.
     async fn search(&mut self, seed: u64) -> SeedOutcome {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
@@ -264,13 +314,9 @@ impl Registers {
         // Skip statistics for an agency that may read all counted fields. It learns nothing new from them, and they differ
         // because of earlier seeds' people.
         let counts = FIELDS.iter().all(|field| policy.read().any(|read| read == *field));
-        let (one, other) = tokio::join!(self.followed(0, about.revision), self.followed(1, about.revision));
-        if one != other {
-            let [one, other] = [lines_only_in(&one, &other), lines_only_in(&other, &one)];
-            return Err(format!(
-                "seed {seed}: the feed tells {hidden:?}\n{one}\n--- other\n{other}\n--- {policy:?}"
-            ));
-        }
+        self.compare_feeds(hidden, about.revision)
+            .await
+            .map_err(|leak| format!("seed {seed}: {leak}\n--- {policy:?}"))?;
         let mut has_written = false;
         for _ in 0..QUESTIONS {
             let mut all = questions(&about);
@@ -335,7 +381,7 @@ impl Registers {
         let signed = verified.and_then(|answer| answer.receipt).unwrap_or_default();
         let shown = signed.disclosures.iter().map(|disclosure| format!("{disclosure}~"));
         let receipt = format!("{}~{}", signed.jws, shown.collect::<String>());
-        VerifyReceiptRequest { receipt }.encode_to_vec()
+        VerifyReceiptRequest { receipt, context: None }.encode_to_vec()
     }
 
     /// Replaces the uids in a request with the agency's tokens at this registry.
@@ -346,15 +392,16 @@ impl Registers {
         self.types.by_token(method, message, &|uid| state.policies().token(uid, &licence))
     }
 
-    /// Reads the person, and the changes since `revision`, from the agency's feed.
-    async fn followed(&self, n: usize, revision: u64) -> Result<String, String> {
+    /// Reads the person, and the changes since `revision`, from one of the agency's feeds.
+    async fn followed(&self, n: usize, feed: &str, revision: u64) -> Result<String, String> {
         let ask =
-            |cursor| FollowRequest { context: fresh(), feed: "all".into(), cursor }.encode_to_vec().into();
+            |cursor| FollowRequest { context: fresh(), feed: feed.into(), cursor }.encode_to_vec().into();
         let path = "/dancu.registry.v1.ChangeFeed/Follow";
         let first =
             raw::call(&self.agencies[n].channel, path, ask(None)).await.map_err(|why| why.to_string())?;
         let cursor = FollowResponse::decode(first.unwrap()).unwrap().cursor.unwrap();
-        let since = FeedCursor { revision: revision - 1, next_uid: 0, ..cursor };
+        let consents = cursor.consents.map(|moment| FeedMoment { log_index: 0, ..moment });
+        let since = FeedCursor { revision: revision - 1, next_uid: 0, consents, ..cursor };
         self.ask(n, "ChangeFeed/Follow", &ask(Some(since))).await
     }
 
@@ -429,6 +476,13 @@ impl Registers {
             at[behind].1 = change(&self.servers[behind], uid, person, "phone_numbers").await.unwrap();
         }
     }
+}
+
+/// A policy that permits all feeds.
+fn broad() -> AccessPolicy {
+    let verify = vec![VerifyPermission { attribute: Attribute::FullName.into(), weakest: 0 }];
+    let operations = vec![Operation::Subscribe.into()];
+    AccessPolicy { read: fields().map(Into::into).collect(), verify, operations, sensitive: true, ..narrow() }
 }
 
 fn fields() -> impl Iterator<Item = PersonField> {
@@ -522,6 +576,7 @@ async fn licence_tells_no_field_that_it_does_not_name() {
     if many >= SEEDS {
         assert!(limits.contains_key(REFUSED), "no write was refused: {limits:?}");
         assert!(registers.by_token > 100, "tokens led to {} answers", registers.by_token);
+        assert!(registers.subscribed > 100, "{} seeds had a subscription", registers.subscribed);
         for method in methods().iter().filter(|method| !registers.asked.contains(method.as_str())) {
             let refused = registers.ask(0, method, &[]).await;
             assert!(

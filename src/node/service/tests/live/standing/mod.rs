@@ -3,6 +3,7 @@
 
 mod cards;
 mod keys;
+mod outcome;
 mod receipts;
 
 use dancu_proto::registry::credentials_client::CredentialsClient;

@@ -12,7 +12,7 @@ use super::*;
 use dancu_store::receipt::{Checked, DOCUMENT_NOT_CHECKED, ID_CANCELLED, OTHER_DATE, check};
 
 impl Registry {
-    async fn signing() -> Self {
+    pub(super) async fn signing() -> Self {
         let registry = Self::new(false).await;
         eventually(|| async { registry.server.node.receipts().and_then(|keys| keys.signer()).is_some() })
             .await;
@@ -30,8 +30,12 @@ impl Registry {
         for secret in ["001190", "012000", "Thúy", "1990-05"] {
             assert!(!signed.contains(secret), "{secret} is in {signed}");
         }
-        let response =
-            self.verification().verify_receipt(VerifyReceiptRequest { receipt }).await.unwrap().into_inner();
+        let response = self
+            .verification()
+            .verify_receipt(VerifyReceiptRequest { receipt, context: None })
+            .await
+            .unwrap()
+            .into_inner();
         assert_eq!((response.verdict(), response.missing.len()), (ReceiptVerdict::Valid, 0));
         let it = response.attested.unwrap();
         assert_eq!((it.method.as_str(), it.standing(), it.result.as_str(), it.all_match), expected);
@@ -130,25 +134,29 @@ async fn signed_caveats_state_a_canceled_id_and_an_unchecked_document() {
         (registry.verification(), DataAccessClient::new(registry.server.channel.clone()));
     let by_card = card_key(1).map(|it| key(Key::Credential(it)));
     let cases = [(by_id(1), vec![]), (by_id(5), vec![ID_CANCELLED]), (by_card, vec![DOCUMENT_NOT_CHECKED])];
-    for (key, expected) in cases {
+    for (key, of_read) in cases {
+        // A verification checks the document.
+        let expected: Vec<_> = of_read.iter().copied().filter(|it| *it != DOCUMENT_NOT_CHECKED).collect();
         let subject = Subject { key: key.clone(), ..subject(1, &[NAME]) };
         let it = client.verify(VerifyRequest { receipt: true, ..verify_request(subject) }).await.unwrap();
         assert_eq!(caveats(it.into_inner().receipt, "Verify", "", true).await, expected);
 
+        // The other person is missing.
+        let of_household = [vec!["not_living"], expected].concat();
         let request =
             VerifyHouseholdRequest { person: key.clone(), receipt: true, ..household_request(1, 3) };
         let it = client.verify_household(request).await.unwrap().into_inner();
-        assert_eq!(caveats(it.receipt, "VerifyHousehold", "match", true).await, expected);
+        assert_eq!(caveats(it.receipt, "VerifyHousehold", "match", true).await, of_household);
 
         let fields = vec![PersonField::BirthDate.into()];
         let request =
             ReadPersonAttributesRequest { key: key.clone(), fields, receipt: true, ..Default::default() };
         let it = reads.read_person_attributes(request).await.unwrap().into_inner();
-        assert_eq!(caveats(it.receipt, "ReadPersonAttributes", "", false).await, expected);
+        assert_eq!(caveats(it.receipt, "ReadPersonAttributes", "", false).await, of_read);
 
         let request = ReadHouseholdRequest { key, receipt: true, ..Default::default() };
         let it = reads.read_household(request).await.unwrap().into_inner();
-        assert_eq!(caveats(it.receipt, "ReadHousehold", "", false).await, expected);
+        assert_eq!(caveats(it.receipt, "ReadHousehold", "", false).await, of_read);
     }
     let request = VerifyIdentifierLinkRequest { receipt: true, ..link_request(5, 1) };
     let it = client.verify_identifier_link(request).await.unwrap().into_inner();
@@ -156,7 +164,7 @@ async fn signed_caveats_state_a_canceled_id_and_an_unchecked_document() {
 
     let scanned = Subject { card_qr: qr(5, NAME, "01082024"), ..Subject::default() };
     let it = client.verify(VerifyRequest { receipt: true, ..verify_request(scanned) }).await.unwrap();
-    let both = [ID_CANCELLED, DOCUMENT_NOT_CHECKED];
+    let both = [ID_CANCELLED, "document_not_in_force"];
     assert_eq!(caveats(it.into_inner().receipt, "Verify", "", true).await, both);
     registry.server.shutdown().await;
 }

@@ -43,10 +43,27 @@ fn event(resident: &Person, outsider: &Person, random: &mut ChaCha8Rng) -> Event
     Event { event: Some(life), parties, ..Event::default() }
 }
 
+/// Limits the agency to its commune.
+async fn license(registers: &Registers) {
+    let operations: Vec<i32> =
+        all_operations().into_iter().filter(|it| *it != Operation::Token).map(Into::into).collect();
+    let policy =
+        AccessPolicy { read: fields().map(Into::into).collect(), operations, sensitive: true, ..narrow() };
+    for server in &registers.servers {
+        server
+            .put(
+                policy.clone(),
+                Agency { communes: vec![COMMUNE.into()], guesses_per_person: 1000, ..agency() },
+            )
+            .await;
+    }
+}
+
 /// Returns how many events both registries accepted.
 async fn search(registers: &Registers, seed: u64) -> usize {
     let random = &mut ChaCha8Rng::seed_from_u64(seed);
     let Some(Case { about, hidden, .. }) = registers.people(seed, random).await else { return 0 };
+    license(registers).await;
     let read = ReadPersonRequest { key: by_uid(about.uid), context: fresh(), ..ReadPersonRequest::default() };
     let outsider =
         registers.servers[1].registry().read_person(read.clone()).await.unwrap().into_inner().person.unwrap();
@@ -95,18 +112,6 @@ async fn search(registers: &Registers, seed: u64) -> usize {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn licence_tells_only_the_impediments_of_an_outsider_and_counts_each_guess() {
     let registers = Registers::without_people().await;
-    let operations: Vec<i32> =
-        all_operations().into_iter().filter(|it| *it != Operation::Token).map(Into::into).collect();
-    let policy =
-        AccessPolicy { read: fields().map(Into::into).collect(), operations, sensitive: true, ..narrow() };
-    for server in &registers.servers {
-        server
-            .put(
-                policy.clone(),
-                Agency { communes: vec![COMMUNE.into()], guesses_per_person: 1000, ..agency() },
-            )
-            .await;
-    }
     let (seeds, mut accepted) = (seeds(SEEDS), 0);
     for seed in seeds.clone() {
         accepted += search(&registers, seed).await;

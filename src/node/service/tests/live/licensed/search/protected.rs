@@ -134,6 +134,7 @@ impl Registers {
         let (others, revision) = self.apply(["G01"; 2], |_| vec![added(head.clone())]).await;
         let offices = ["H01", "H79"];
         let uid = self.apply(offices, |n| vec![added(versions[0][n].clone())]).await.0[0];
+        self.subscribe(uid).await;
         self.apply(offices, |n| vec![replaced(uid, versions[1][n].clone())]).await;
         let protect = |n: usize| match (secret, n) {
             (Secret::Mark, 1) => vec![replaced(uid, versions[2][n].clone())],
@@ -163,6 +164,7 @@ impl Registers {
             vec![birth(0), birth(1)]
         };
         let (children, _) = self.apply(["G01"; 2], births).await;
+        self.subscribe(children[0]).await;
         let adopted = |i: usize| {
             let (child, mother) = (by_uid(children[i]), by_uid(women[2 + i]));
             life(Life::Adoption(Adoption {
@@ -216,8 +218,13 @@ impl Registers {
         {
             let (key, fields) = (by_uid(*uid), vec![PersonField::BirthDate.into()]);
             let evidence = "a letter".into();
-            let report =
-                SubmitChangeRequestRequest { context: by_another(), key, fields, evidence, write: None };
+            let report = SubmitChangeRequestRequest {
+                context: by_another(),
+                key,
+                fields,
+                evidence,
+                ..Default::default()
+            };
             ChangeRequestsClient::new(server.channel.clone()).submit_change_request(report).await.unwrap();
         }
     }
@@ -243,8 +250,13 @@ impl Registers {
             let disclose =
                 DiscloseAccessesRequest { context: fresh(), key: by_uid(people[0]), ..Default::default() };
             self.compare("Audit/DiscloseAccesses", &disclose.encode_to_vec()).await?.unwrap_or_default();
-            let (one, other) = tokio::join!(self.followed(0, revision), self.followed(1, revision));
-            same(one, other).map_err(|both| format!("the feed tells it: \n{both}"))?.unwrap_or_default();
+            for feed in ["all", FOLLOWED] {
+                let (one, other) =
+                    tokio::join!(self.followed(0, feed, revision), self.followed(1, feed, revision));
+                same(one, other)
+                    .map_err(|both| format!("the feed {feed} tells it: \n{both}"))?
+                    .unwrap_or_default();
+            }
         }
         let about = About { revision, ..about };
         let mut asked = aimed(&about, secret != Secret::Mark && random.random_ratio(3, 4), &mut random);

@@ -1,0 +1,163 @@
+//! Begins, renews and ends subscriptions, and makes them follow merges. See `feed::roster`.
+
+use dancu_messages::api;
+use dancu_proto::error::reject;
+use dancu_proto::registry::write_outcome::Outcome;
+use dancu_proto::registry::{ErrorReason, Feed, Operation, WriteOutcome, Written};
+use dancu_proto::store::reply::Reply;
+use dancu_proto::store::{
+    ChangeSubscriptions, RosterMember, SubscriptionChange, SubscriptionRow, WriteSetReply,
+};
+
+use crate::command::transaction::context::CommandContext;
+use crate::command::transaction::rosters::Rosters;
+use crate::command::view::{Decision, Effect, Step, Stop, View, decision};
+use crate::command::writes::trail::Trail;
+use crate::feed::roster;
+use crate::feed::subscriptions::{check_count, check_reference};
+
+/// The most references that one feed has for a person.
+const MAX_REFERENCES: usize = 8;
+
+const DAY_MS: u64 = 86_400_000;
+
+/// Applies each change on its own.
+pub(crate) fn change<V: View>(
+    at: &CommandContext<'_, V>,
+    asked: &ChangeSubscriptions,
+    trail: &mut Trail,
+) -> Step<V, Decision> {
+    check_count(asked.changes.len(), "changes")?;
+    let policies = at.view.policies();
+    let feed = policies.feed(&asked.feed).filter(|feed| feed.agency_id == at.origin.context.agency_id);
+    let Some(feed) = feed else {
+        return Stop::rejected(ErrorReason::FeedUnknown, "feed", api::FEED_LOOKUP_NOT_FOUND);
+    };
+    if feed.max_subscriptions == 0 {
+        return Stop::rejected(ErrorReason::FieldInvalid, "feed", api::FEED_WITHOUT_SUBSCRIPTIONS);
+    }
+    let begins = asked.changes.iter().any(|change| change.person_uid != 0);
+    if begins {
+        at.origin.licence.may(Operation::Subscribe, "")?;
+    }
+    let (mut rosters, mut people, mut outcomes) =
+        (Rosters::new(at.view, at.counters.time_ms), Vec::new(), Vec::new());
+    for change in &asked.changes {
+        let outcome = match apply(at, &mut rosters, feed, change) {
+            Ok(uid) => {
+                people.extend(uid);
+                Outcome::Written(Written { changed: uid.is_some(), ..Written::default() })
+            }
+            Err(Stop::Rejected(why)) => Outcome::Rejected(why),
+            Err(failed) => return Err(failed),
+        };
+        outcomes.push(WriteOutcome { outcome: Some(outcome) });
+    }
+    // The person may see this description, so it has no references.
+    trail.add_subscriptions(
+        format!("feed {}: {}", feed.name, if begins { "subscribed" } else { "unsubscribed" }),
+        people,
+    );
+    Ok(decision(rosters.into_effects(), Reply::WriteSet(WriteSetReply { outcomes }), at.counters))
+}
+
+/// Returns the person if something has changed.
+fn apply<V: View>(
+    at: &CommandContext<'_, V>,
+    rosters: &mut Rosters<'_, V>,
+    feed: &Feed,
+    SubscriptionChange { reference, person_uid, until_ms }: &SubscriptionChange,
+) -> Step<V, Option<u64>> {
+    check_reference(reference, "reference")?;
+    let (name, now_ms) = (roster::name_of(feed), at.counters.time_ms);
+    let taken = || reject(ErrorReason::FieldInvalid, "reference", api::SUBSCRIPTION_REFERENCE_TAKEN);
+    let (number, old) = rosters.find(&name, reference).map_err(Stop::View)?.ok_or_else(taken)?;
+    let held = roster::subscription(&old, now_ms);
+    let holder = held.map(|held| merges(at, held.records[0])).transpose()?.and_then(|mut all| all.pop());
+    let (subscription, until_ms, person) = if *person_uid == 0 {
+        if held.is_none() {
+            return Ok(None);
+        }
+        (SubscriptionRow { reference: reference.clone(), ..SubscriptionRow::default() }, now_ms, holder)
+    } else {
+        let records = merges(at, *person_uid)?;
+        let person = records.last().copied();
+        let subscription = match held {
+            Some(_) if holder != person => return Err(taken().into()),
+            Some(_) if old.until_ms == *until_ms => return Ok(None),
+            Some(held) => held.clone(),
+            None => begin(at, rosters, feed, reference, records)?,
+        };
+        (subscription, *until_ms, person)
+    };
+    let due_ms = Vec::from_iter((!subscription.records.is_empty()).then_some(until_ms));
+    let member = RosterMember { sequence: 0, due_ms, until_ms, subscription: Some(subscription) };
+    rosters.replace(&name, number, Some(member)).map_err(Stop::View)?;
+    Ok(person)
+}
+
+/// A new subscription, if it is within the limits.
+fn begin<V: View>(
+    at: &CommandContext<'_, V>,
+    rosters: &Rosters<'_, V>,
+    feed: &Feed,
+    reference: &str,
+    records: Vec<u64>,
+) -> Step<V, SubscriptionRow> {
+    let (name, since_ms, uid) =
+        (roster::name_of(feed), at.counters.time_ms, records.last().copied().unwrap_or(0));
+    let row = at.view.person(uid).map_err(Stop::View)?;
+    let licence = at.origin.licence.clone().within(&feed.provinces);
+    if !row
+        .zip(licence)
+        .is_some_and(|(row, licence)| row.person.as_ref().is_some_and(|it| licence.covers(it)))
+    {
+        return Stop::rejected(ErrorReason::PersonNotFound, "subject", api::READ_PERSON_NOT_FOUND);
+    }
+    if rosters.count(&name).map_err(Stop::View)? >= feed.max_subscriptions {
+        let detail = api::SubscriptionLimit { max: feed.max_subscriptions };
+        return Stop::rejected(ErrorReason::SubscriptionLimit, "feed", detail);
+    }
+    let mut references = 0;
+    for other in rosters.subscribers(uid).map_err(Stop::View)?.iter().filter(|it| it.roster == name) {
+        let other = rosters.member(&name, other.member).map_err(Stop::View)?.unwrap_or_default();
+        references += usize::from(roster::subscription(&other, since_ms).is_some());
+    }
+    if references >= MAX_REFERENCES {
+        let detail = api::SubscriptionPersonLimit { max: MAX_REFERENCES };
+        return Stop::rejected(ErrorReason::SubscriptionLimit, "reference", detail);
+    }
+    let withheld_ms = u64::from(at.origin.licence.withheld_days()) * DAY_MS;
+    Ok(SubscriptionRow {
+        reference: reference.to_owned(),
+        records,
+        since_revision: at.counters.revision,
+        since_ms,
+        withheld_until_ms: if withheld_ms == 0 { 0 } else { since_ms + withheld_ms },
+    })
+}
+
+/// A record, and those that it has been merged into, in order.
+fn merges<V: View>(at: &CommandContext<'_, V>, mut uid: u64) -> Step<V, Vec<u64>> {
+    let mut records = Vec::new();
+    while uid != 0 {
+        records.push(uid);
+        let row = at.view.person(uid).map_err(Stop::View)?;
+        uid = row.and_then(|row| row.person.as_ref().map(|person| person.merged_into)).unwrap_or(0);
+    }
+    Ok(records)
+}
+
+/// Adds the rows by which subscriptions follow the merges in a decision.
+pub(crate) fn follow_merges<V: View>(view: &V, decided: &mut Decision) -> Result<(), V::Error> {
+    let mut rosters = Rosters::new(view, decided.counters.time_ms);
+    for effect in &decided.effects {
+        if let Effect::PutPerson { row, .. } = effect
+            && let Some(duplicate) = row.person.as_ref().filter(|person| person.merged_into != 0)
+        {
+            rosters.merge(duplicate.uid, duplicate.merged_into)?;
+        }
+    }
+    decided.effects.extend(rosters.into_effects());
+    Ok(())
+}

@@ -1,0 +1,286 @@
+//! The items of a feed of subscriptions.
+//!
+//! A subscription belongs to one record, and at each revision concerns the record that this one has been merged into by then. An item
+//! compares that person before and after a change, so a merge and its annulment need no special case.
+
+use dancu_messages::api;
+use dancu_proto::error::reject;
+use dancu_proto::registry::feed_item::Change;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
+    Attribute, Credential, CredentialVerdict, ErrorReason, FeedEvent, FeedItem, FeedLeave, FeedSubscription,
+    Person, PersonField, Rejection, Standing, Subscription,
+};
+use dancu_proto::store::policy_row::Row;
+use dancu_proto::store::{PersonRow, RosterMember, SubscriptionRow};
+
+use super::roster::{self, Slot};
+use super::{PersonChange, Scope};
+use crate::credential::{carries_personal_id, verdict_as_presented};
+use crate::policy::{PolicyKey, check};
+use crate::protection::Resend;
+use crate::{date, validate};
+
+/// The most years that a subscription lasts.
+const MAX_YEARS: u32 = 10;
+
+/// The most characters in a reference.
+const REFERENCE_CHARS: usize = 64;
+
+/// The most subscriptions or references in a request.
+pub const MAX_ITEMS: usize = 1_000;
+
+/// The read access that subscriptions need. A revision after the newest one stands for the present.
+pub trait Subscribed {
+    type Error;
+
+    /// The current state of a row of the policy table.
+    fn policy_row(&self, key: &PolicyKey) -> Result<Option<Row>, Self::Error>;
+    /// The veiled version at a revision of this record, or of the one that it had been merged into; `None` if it is sealed.
+    fn survivor_at(&self, uid: u64, revision: u64) -> Result<Option<PersonRow>, Self::Error>;
+    /// Whether a record had the same standing and was not merged from `since` to `until`, including in its sealed versions.
+    fn has_kept_standing(&self, uid: u64, since: u64, until: u64) -> Result<bool, Self::Error>;
+}
+
+/// Validates the number of subscriptions or references in a request.
+pub fn check_count(count: usize, field: &str) -> Result<(), Rejection> {
+    check::count(field, count, 1, MAX_ITEMS)
+}
+
+pub fn check_reference(reference: &str, field: &str) -> Result<(), Rejection> {
+    check::line(reference, field, 1, REFERENCE_CHARS)
+}
+
+/// Validates a subscription, and returns its end.
+pub fn check(asked: &Subscription, now_ms: u64) -> Result<u64, Rejection> {
+    check_reference(&asked.reference, "reference")?;
+    let (until, today) = (validate::day(asked.until.as_ref(), "until")?, date::day_in_viet_nam(now_ms));
+    if date::surely_before(&until, &today)
+        || date::surely_before(&date::years_after(&today, MAX_YEARS), &until)
+    {
+        return Err(reject(ErrorReason::FieldInvalid, "until", api::SubscriptionPeriod { years: MAX_YEARS }));
+    }
+    let absent = Default::default();
+    let subject = asked.subject.as_ref().unwrap_or(&absent);
+    validate::subject(subject)?;
+    // Anybody can guess a gender, or read it from a personal id.
+    let is_token = matches!(subject.key.as_ref().and_then(|key| key.key.as_ref()), Some(Key::Token(_)));
+    let has_name = subject.claims.iter().any(|claim| claim.attribute() == Attribute::FullName);
+    if !is_token && !has_name && subject.card_qr.is_empty() {
+        return Err(reject(ErrorReason::FieldInvalid, "subject.claims", api::SUBSCRIPTION_NEEDS_NAME));
+    }
+    Ok(date::end_in_viet_nam(&until) + 1)
+}
+
+impl Scope {
+    /// Adds the items for a change to those of the earlier changes.
+    pub fn add_subscribed<S: Subscribed>(
+        &self,
+        items: &mut Vec<FeedItem>,
+        (change, resend): (&PersonChange, Resend),
+        sight: &S,
+    ) -> Result<(), S::Error> {
+        let Some(&Person { uid, record_revision: revision, .. }) = change.after.person.as_ref() else {
+            return Ok(());
+        };
+        let subscribers = roster::subscribers_in(sight.policy_row(&PolicyKey::Subscribers(uid))?);
+        for subscriber in subscribers.iter().filter(|it| it.roster == roster::name_of(&self.feed)) {
+            let key = roster::key(&subscriber.roster, Slot::Member(subscriber.member));
+            let member = roster::member_in(sight.policy_row(&key)?).unwrap_or_default();
+            let Some(subscription) = roster::subscription(&member, self.now_ms) else { continue };
+            // A merge changes both of a subscription's records.
+            let mut of_revision = items.iter().rev().take_while(|item| item.revision == revision);
+            let is_sent = |item: &FeedItem| {
+                item.subscription.as_ref().is_some_and(|it| it.reference == subscription.reference)
+            };
+            if revision <= subscription.since_revision || of_revision.any(is_sent) {
+                continue;
+            }
+            let Some(after) = sight.survivor_at(subscription.records[0], revision)? else { continue };
+            let before = sight.survivor_at(subscription.records[0], revision - 1)?.and_then(|row| row.person);
+            // An item without news would tell that the past was sealed. It is needed only if the seal may have hidden some.
+            if before.is_none()
+                && self.fields.is_empty()
+                && !self.licence.is_of_provinces()
+                && sight.has_kept_standing(subscription.records[0], subscription.since_revision, revision)?
+            {
+                continue;
+            }
+            if before.iter().chain(&after.person).any(|person| person.uid == uid) {
+                let item = self.subscribed_change(subscription, before.as_ref(), after, resend, sight)?;
+                let written_at_ms = change.after.written_at_ms;
+                let change_id = roster::number_of(&format!("{}\n{revision}", subscription.reference));
+                items.extend(item.map(|item| {
+                    let subscription =
+                        item.subscription.clone().map(|it| FeedSubscription { change_id, ..it });
+                    FeedItem { revision, written_at_ms, subscription, ..item }
+                }));
+            }
+        }
+        Ok(())
+    }
+
+    fn subscribed_change<S: Subscribed>(
+        &self,
+        subscription: &SubscriptionRow,
+        before: Option<&Person>,
+        row: PersonRow,
+        resend: Resend,
+        sight: &S,
+    ) -> Result<Option<FeedItem>, S::Error> {
+        let Some(after) = &row.person else { return Ok(None) };
+        if !self.may_follow(subscription, after, sight)? {
+            let was_in = before.filter(|before| self.ever.covers(before));
+            let standing = was_in.map_or(0, |before| super::scope::standing_on_leaving(before, after));
+            let item = FeedItem {
+                person_uid: before.map_or(after.uid, |before| before.uid),
+                standing,
+                ..left(subscription)
+            };
+            return Ok((resend.withdraws || was_in.is_some()).then_some(item));
+        }
+        let before = before.filter(|before| self.licence.covers(before));
+        let events = before.map(|before| self.events(before, after, &row)).unwrap_or_default();
+        let held = before.filter(|_| !self.is_outdated_by(resend, &self.fields));
+        let changed = held.map(|held| self.changed(held, after, &self.fields)).unwrap_or_default();
+        if held.is_some() && changed.is_empty() && events.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(FeedItem { changed, ..self.subscribed(subscription, row, events) }))
+    }
+
+    /// The item for a subscription that began, was renewed or ended, for a consumer that has all changes up to `revision`.
+    pub fn item_of_member<S: Subscribed>(
+        &self,
+        member: &RosterMember,
+        revision: u64,
+        sight: &S,
+    ) -> Result<Option<FeedItem>, S::Error> {
+        let Some(subscription) = roster::subscription(member, self.now_ms) else {
+            return Ok(member.subscription.as_ref().map(left));
+        };
+        let row =
+            match sight.survivor_at(subscription.records[0], revision.max(subscription.since_revision))? {
+                Some(row) => row,
+                None => sight.survivor_at(subscription.records[0], u64::MAX)?.unwrap_or_default(),
+            };
+        Ok(Some(match &row.person {
+            Some(person) if self.may_follow(subscription, person, sight)? => {
+                self.subscribed(subscription, row, Vec::new())
+            }
+            _ => left(subscription),
+        }))
+    }
+
+    /// Removes what an agency that identifies people only by tokens could match with another agency's items.
+    pub fn mask(&self, item: &mut FeedItem) {
+        if !self.licence.knows_uids() {
+            (item.person_uid, item.revision, item.written_at_ms) = (0, 0, 0);
+        }
+    }
+
+    /// Whether this version and the current one are in the permitted provinces.
+    fn may_follow<S: Subscribed>(
+        &self,
+        subscription: &SubscriptionRow,
+        version: &Person,
+        sight: &S,
+    ) -> Result<bool, S::Error> {
+        if !self.licence.is_of_provinces() {
+            return Ok(true);
+        }
+        let now = sight.survivor_at(subscription.records[0], u64::MAX)?.and_then(|row| row.person);
+        Ok(self.licence.covers(version) && now.is_some_and(|now| self.licence.covers(&now)))
+    }
+
+    fn subscribed(&self, subscription: &SubscriptionRow, row: PersonRow, events: Vec<i32>) -> FeedItem {
+        let person = row.person.unwrap_or_default();
+        let (person_uid, reference) = (person.uid, subscription.reference.clone());
+        let subscription = Some(FeedSubscription { reference, events, change_id: 0 });
+        // The audit record needs the uid, which `mask` removes later. The record's time may be that of a hidden change.
+        FeedItem { person_uid, subscription, ..self.shown(person, 0, &self.fields) }
+    }
+
+    /// What has happened between two versions, as far as the agency could find out by asking.
+    fn events(&self, before: &Person, after: &Person, row: &PersonRow) -> Vec<i32> {
+        use FeedEvent as E;
+        let knows = |field, attribute| {
+            self.licence.may_read(&[field], "").is_ok() || self.licence.weakest(attribute).is_some()
+        };
+        let unless_annulled = |event, annulment| if row.annuls.is_some() { annulment } else { event };
+        let standing = match (before.standing(), after.standing()) {
+            (before, after) if before == after => None,
+            (_, Standing::Deceased) => Some(E::Death),
+            (Standing::Deceased, _) => Some(E::DeathAnnulled),
+            _ => Some(E::Standing),
+        };
+        let merge = (before.uid != after.uid).then(|| unless_annulled(E::Merge, E::MergeAnnulled));
+        let is_revived = before.cancelled_personal_ids.contains(&after.personal_id);
+        let number = (before.personal_id != after.personal_id
+            && knows(PersonField::PersonalId, Attribute::PersonalId))
+        .then_some(if is_revived { E::NewIdAnnulled } else { E::NewId });
+        // A death ends the residence too.
+        let has_moved =
+            before.permanent_residence != after.permanent_residence && !before.is_dead() && !after.is_dead();
+        let residence = (has_moved && knows(PersonField::PermanentResidence, Attribute::PermanentResidence))
+            .then(|| unless_annulled(E::Move, E::MoveAnnulled));
+        // The survivor's cards stay valid if a merge is annulled.
+        let is_invalid =
+            merge != Some(E::MergeAnnulled) && self.invalidates_a_card(before, after, row.written_at_ms);
+        let cards = [is_invalid.then_some(E::CardInvalid), self.restores_a_card(before, after, row)];
+        [standing, merge, number]
+            .into_iter()
+            .chain(cards)
+            .chain([residence])
+            .flatten()
+            .map(i32::from)
+            .collect()
+    }
+
+    /// The identity cards that the agency may verify.
+    fn cards<'p>(&self, person: &'p Person) -> impl Iterator<Item = &'p Credential> {
+        let is_card = |it: &&Credential| {
+            carries_personal_id(it.r#type()) && self.licence.may_check(it.r#type, "").is_ok()
+        };
+        person.credentials.iter().filter(is_card)
+    }
+
+    fn invalidates_a_card(&self, before: &Person, after: &Person, at_ms: u64) -> bool {
+        use CredentialVerdict::{InForce, Replaced, Revoked, Suspended, Undetermined, Unknown};
+        self.cards(before).any(|card| {
+            matches!(verdict_on(card, before, at_ms), InForce | Undetermined)
+                && matches!(verdict_on(card, after, at_ms), Revoked | Suspended | Replaced | Unknown)
+        })
+    }
+
+    fn restores_a_card(&self, before: &Person, after: &Person, row: &PersonRow) -> Option<FeedEvent> {
+        use CredentialVerdict::{InForce, Replaced, Revoked, Suspended, Unknown};
+        let is_restored = |card| {
+            let was = verdict_on(card, before, row.written_at_ms);
+            (matches!(was, Revoked | Suspended | Replaced)
+                || (was == Unknown && before.uid != after.uid && row.annuls.is_some()))
+                && verdict_on(card, after, row.written_at_ms) == InForce
+        };
+        self.cards(after).any(is_restored).then_some(FeedEvent::CardRestored)
+    }
+}
+
+/// The verdict that a card gets if it is presented while the record has this version. A death has an event of its own.
+fn verdict_on(card: &Credential, holder: &Person, at_ms: u64) -> CredentialVerdict {
+    let holder = &Person { physical_status: None, ..holder.clone() };
+    holder.credential(card.r#type, &card.number).map_or(CredentialVerdict::Unknown, |recorded| {
+        verdict_as_presented(holder, recorded, card.issued_on.as_ref(), &date::day_in_viet_nam(at_ms))
+    })
+}
+
+/// The item that removes a reference. It says nothing about the person.
+fn left(subscription: &SubscriptionRow) -> FeedItem {
+    FeedItem {
+        change: Some(Change::Left(FeedLeave::default())),
+        subscription: Some(FeedSubscription {
+            reference: subscription.reference.clone(),
+            ..FeedSubscription::default()
+        }),
+        ..FeedItem::default()
+    }
+}

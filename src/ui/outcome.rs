@@ -1,0 +1,69 @@
+//! Shows the outcome of a verification and its caveats, as the registry has computed them.
+
+use dancu_proto::json::{named, word};
+use dancu_proto::registry::{Caveat, VerificationOutcome};
+use serde_json::{Value, json};
+
+use crate::language::{Text, tr};
+use crate::m;
+
+/// An outcome with the names of its caveats, as in a receipt.
+pub struct Conclusion {
+    pub outcome: VerificationOutcome,
+    pub caveats: Vec<String>,
+}
+
+impl Conclusion {
+    /// Takes the fields of a response. A caveat of a later release keeps its number.
+    pub fn of(outcome: VerificationOutcome, caveats: &[i32]) -> Self {
+        let name = |number: &i32| {
+            Caveat::try_from(*number).map_or_else(|_| number.to_string(), |it| word(it).to_owned())
+        };
+        Self { outcome, caveats: caveats.iter().map(name).collect() }
+    }
+
+    /// The outcome in words.
+    pub fn title(&self) -> &'static str {
+        tr(match self.outcome {
+            VerificationOutcome::Confirmed => m::OUTCOME_CONFIRMED,
+            VerificationOutcome::NeedsReview => m::OUTCOME_NEEDS_REVIEW,
+            VerificationOutcome::NotConfirmed => m::OUTCOME_NOT_CONFIRMED,
+            VerificationOutcome::Unspecified => m::OUTCOME_UNKNOWN,
+        })
+    }
+
+    /// The caveats in words.
+    pub fn reasons(&self) -> impl Iterator<Item = &str> {
+        self.caveats.iter().map(|name| named(name).and_then(caveat).map_or(name.as_str(), |text| tr(text)))
+    }
+
+    /// A line with the outcome, and one for each caveat.
+    pub fn text(&self) -> String {
+        self.reasons().fold(self.title().to_owned(), |text, reason| text + "\n- " + reason)
+    }
+
+    /// The members `outcome` and `caveats`.
+    pub fn json(&self) -> Value {
+        json!({ "outcome": word(self.outcome), "caveats": self.caveats })
+    }
+}
+
+/// A caveat in words.
+pub fn caveat(caveat: Caveat) -> Option<Text> {
+    Some(match caveat {
+        Caveat::Unspecified => return None,
+        Caveat::Mismatch => m::CAVEAT_MISMATCH,
+        Caveat::NotCompared => m::CAVEAT_NOT_COMPARED,
+        Caveat::NotLiving => m::CAVEAT_NOT_LIVING,
+        Caveat::IdCancelled => m::CAVEAT_ID_CANCELLED,
+        Caveat::DocumentNotInForce => m::CAVEAT_DOCUMENT_NOT_IN_FORCE,
+        Caveat::DocumentNotChecked => m::CAVEAT_DOCUMENT_NOT_CHECKED,
+        Caveat::UnderReview => m::CAVEAT_UNDER_REVIEW,
+        Caveat::WeakMatch => m::CAVEAT_WEAK_MATCH,
+        Caveat::PartialDate => m::CAVEAT_PARTIAL_DATE,
+        Caveat::SharedNumber => m::CAVEAT_SHARED_NUMBER,
+        Caveat::OtherDate => m::CAVEAT_OTHER_DATE,
+        Caveat::PastState => m::CAVEAT_PAST_STATE,
+        Caveat::StaleData => m::CAVEAT_STALE_DATA,
+    })
+}
