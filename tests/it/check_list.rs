@@ -170,7 +170,7 @@ fn check_finds_each_planted_error_without_false_positives() {
     }
     assert_eq!(wrong, Vec::<String>::new());
     let renewed: Value = serde_json::from_str(copy.lines().nth(renewed).unwrap()).unwrap();
-    assert_eq!(renewed["note"], new);
+    assert_eq!(renewed["note"].as_str().unwrap().split(';').next(), new.as_str());
     dev.interrupt();
 }
 

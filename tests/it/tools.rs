@@ -117,7 +117,9 @@ fn tools_verify_distinguishes_match_mismatch_and_error() {
         assert_eq!(lines[0], "claim verdict strength note");
         assert_eq!(lines[1..=rows.len()], *rows, "{out}");
         let all = if code == 0 { "all claims match" } else { "NOT all claims match" };
-        let outcome = if code == 0 { "CONFIRMED" } else { "NOT CONFIRMED" };
+        let is_dated = claims.iter().any(|it| it.starts_with("--on"));
+        let passed = if is_dated { "NEEDS REVIEW" } else { "CONFIRMED" };
+        let outcome = if code == 0 { passed } else { "NOT CONFIRMED" };
         assert_eq!(lines[rows.len() + 1..][..2], [all, outcome], "{out}");
         assert!(err.starts_with("revision "), "{err}");
     };

@@ -20,6 +20,8 @@ struct Mirror {
     cursor: Option<FeedCursor>,
     events: BTreeSet<FeedEvent>,
     snapshots: u32,
+    /// The references that may have been given to another person since the mirror last caught up.
+    reused: BTreeSet<String>,
 }
 
 impl Mirror {
@@ -37,6 +39,7 @@ impl Mirror {
                     continue;
                 };
                 let before = self.people.insert(of.reference.clone(), (fields(&person), standing));
+                let before = before.filter(|_| !self.reused.contains(&of.reference));
                 let has_died = standing == Standing::Deceased && before.is_some_and(|it| it.1 != standing);
                 assert!(
                     !has_died || of.events().any(|it| it == FeedEvent::Death),
@@ -46,6 +49,7 @@ impl Mirror {
             }
             self.cursor = message.cursor;
             if message.complete_revision != 0 && message.behind == 0 {
+                self.reused.clear();
                 return true;
             }
         }
@@ -53,13 +57,14 @@ impl Mirror {
     }
 }
 
-/// Subscribes to a random person under a random reference, or ends that reference. `subscribed` has the uid of each.
+/// Subscribes to a random person under a random reference, or ends that reference. `subscribed` has the uid of each. Returns
+/// the reference.
 async fn change(
     agency: &Client,
     registrar: &Client,
     subscribed: &mut BTreeMap<String, u64>,
     random: &mut ChaCha8Rng,
-) {
+) -> String {
     let (reference, uid) = (random.random_range(0..400).to_string(), random.random_range(1..=100));
     if subscribed.remove(&reference).is_none() {
         let person = registrar.read(api::by_uid(uid), ReadOptions::default()).await.unwrap().person.unwrap();
@@ -73,12 +78,13 @@ async fn change(
         });
         let asked = Subscription { reference: reference.clone(), subject, until };
         if agency.subscribe("tax", vec![asked]).await.unwrap().results[0].subscribed {
-            subscribed.insert(reference, uid);
-            return;
+            subscribed.insert(reference.clone(), uid);
+            return reference;
         }
         // An earlier attempt of the call may have succeeded.
     }
-    agency.unsubscribe("tax", vec![reference]).await.unwrap();
+    agency.unsubscribe("tax", vec![reference.clone()]).await.unwrap();
+    reference
 }
 
 /// Tries to annul the merges of some of the people, and to merge others. The random events have few merges.
@@ -117,7 +123,7 @@ async fn cluster_feed_of_subscriptions_mirrors_the_registry_whatever_is_killed()
                 cluster.node(leader).kill().unwrap();
             }
             let agency = consumer(&cluster, random.random_range(0..3));
-            change(&agency, &registrar, &mut subscribed, &mut random).await;
+            mirror.reused.insert(change(&agency, &registrar, &mut subscribed, &mut random).await);
             if random.random_ratio(1, 10) {
                 mirror.follow(&agency, 1).await;
             }
