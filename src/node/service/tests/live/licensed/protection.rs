@@ -27,7 +27,8 @@ fn lift(uid: u64) -> Kind {
 
 /// Applies writes atomically and without permission checks. Returns their people and their revision.
 pub(super) async fn commit(server: &Server, office: &str, writes: Vec<Kind>) -> (Vec<u64>, u64) {
-    let context = fresh().map(|it| RequestContext { agency_id: office.into(), ..it });
+    let confirmed = <dancu_proto::registry::Doubt as dancu_proto::json::Words>::NUMBERS.to_vec();
+    let context = fresh().map(|it| RequestContext { agency_id: office.into(), confirmed, ..it });
     let writes = writes.into_iter().map(|write| Write { write: Some(write) }).collect();
     let request = CommitBatchRequest { context, writes, atomicity: Atomicity::AllOrNothing.into() };
     let response = server.registry().commit_batch(request).await.unwrap().into_inner();

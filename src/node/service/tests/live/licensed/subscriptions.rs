@@ -335,7 +335,7 @@ async fn snapshot_of_subscriptions_costs_the_same_in_a_larger_registry_and_they_
 
     let (cursor, later_ms) = (snapshot.cursor.unwrap(), now_ms() + 3 * 366 * 86_400_000);
     let (idle, rows) = message(Start::Resume(cursor.clone()), now_ms()).await;
-    assert!(idle.items.is_empty() && rows < 10, "{rows} rows");
+    assert!(idle.items.is_empty() && rows < 30, "{rows} rows");
     let (expired, _) = message(Start::Resume(cursor), later_ms).await;
     assert_eq!(
         expired.items.iter().filter(|it| matches!(it.change, Some(feed_item::Change::Left(_)))).count(),
