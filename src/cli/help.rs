@@ -52,7 +52,7 @@ fn groups() -> [(&'static str, &'static [&'static str]); 7] {
         ),
         ("Access control and audit", &["policy", "consent", "feed", "audit"]),
         (
-            "Verification (exit code 0: match, 1: not; add --strict to require CONFIRMED)",
+            "Verification (exit code 0: match, 1: not; verify --strict requires CONFIRMED)",
             &["verify", "check", "link", "receipt"],
         ),
         ("Lab (for development and tests, not for production)", &["dev", "demo", "generate", "bench"]),

@@ -82,6 +82,7 @@ fn apply<V: View>(
     } else {
         let records = merges(at, *person_uid)?;
         let person = records.last().copied();
+        check_province(at, feed, person.unwrap_or(0))?;
         let subscription = match held {
             Some(_) if holder != person => return Err(taken().into()),
             Some(_) if old.until_ms == *until_ms => return Ok(None),
@@ -96,6 +97,19 @@ fn apply<V: View>(
     Ok(person)
 }
 
+/// Rejects a person whom the feed would not report, also for a renewal.
+fn check_province<V: View>(at: &CommandContext<'_, V>, feed: &Feed, uid: u64) -> Step<V, ()> {
+    let row = at.view.person(uid).map_err(Stop::View)?;
+    let licence = at.origin.licence.clone().within(&feed.provinces);
+    if !row
+        .zip(licence)
+        .is_some_and(|(row, licence)| row.person.as_ref().is_some_and(|it| licence.covers(it)))
+    {
+        return Stop::rejected(ErrorReason::PersonNotFound, "subject", api::READ_PERSON_NOT_FOUND);
+    }
+    Ok(())
+}
+
 /// A new subscription, if it is within the limits.
 fn begin<V: View>(
     at: &CommandContext<'_, V>,
@@ -106,14 +120,6 @@ fn begin<V: View>(
 ) -> Step<V, SubscriptionRow> {
     let (name, since_ms, uid) =
         (roster::name_of(feed), at.counters.time_ms, records.last().copied().unwrap_or(0));
-    let row = at.view.person(uid).map_err(Stop::View)?;
-    let licence = at.origin.licence.clone().within(&feed.provinces);
-    if !row
-        .zip(licence)
-        .is_some_and(|(row, licence)| row.person.as_ref().is_some_and(|it| licence.covers(it)))
-    {
-        return Stop::rejected(ErrorReason::PersonNotFound, "subject", api::READ_PERSON_NOT_FOUND);
-    }
     if rosters.count(&name).map_err(Stop::View)? >= feed.max_subscriptions {
         let detail = api::SubscriptionLimit { max: feed.max_subscriptions };
         return Stop::rejected(ErrorReason::SubscriptionLimit, "feed", detail);

@@ -367,6 +367,8 @@ async fn seal_is_not_announced_and_hides_no_death_and_a_new_limit_loses_no_event
     assert_eq!(bank.news().await, "2 deceased, 3 deceased death");
 
     put(&bank.server, Feed { provinces: vec!["79".into()], ..feed(10) }).await;
-    assert_eq!(bank.subscribe("outside", called(1, NAME)).await, Err(ErrorReason::PersonNotFound));
+    for reference in ["new", "1"] {
+        assert_eq!(bank.subscribe(reference, called(1, NAME)).await, Err(ErrorReason::PersonNotFound));
+    }
     bank.server.shutdown().await;
 }
