@@ -120,7 +120,8 @@ fn plain_count(people: &[Person], edition: UnitEdition) -> BTreeMap<Cell, u64> {
     for person in people.iter().filter(is_alive) {
         let born = person.birth_date.unwrap();
         let had_birthday = (born.month.max(1), born.day.max(1)) <= (TODAY.month, TODAY.day);
-        let age = (TODAY.year - born.year + u32::from(had_birthday)).saturating_sub(1).min(100);
+        // A child who is born after that day counts as a newborn.
+        let age = (TODAY.year + u32::from(had_birthday)).saturating_sub(born.year + 1).min(100);
         let home = person.permanent_residence.as_ref().and_then(|home| province(home, edition));
         let home = home.map(|(edition, code)| (edition, code.to_owned()));
         *counts.entry((home, person.gender(), age)).or_default() += 1;
