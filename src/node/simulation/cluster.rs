@@ -179,6 +179,10 @@ impl Cluster {
     ///
     /// The state store is not opened for this, because outside a host RocksDB compacts on real threads and could delete the file.
     pub fn damage_table(&self, sim: &mut Sim<'_>, host: usize, share: f64) -> bool {
+        // The cluster is mostly calm enough for this fault early in a run, before a snapshot has written any table file.
+        if let Some(replica) = self.hosts[host].node().as_ref().and_then(|node| node.replica().ok()) {
+            replica.state.flush().expect("the disk works");
+        }
         self.crash(sim, host);
         let host = &self.hosts[host];
         let entries = |dir| fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path());
