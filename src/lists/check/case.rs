@@ -476,6 +476,7 @@ fn add_caveats(finding: &mut Finding, caveats: &[i32]) {
             Caveat::WeakMatch => (Outcome::PartlyCompared, Reason::OnlyDiacritics),
             // A list states the numbers of documents, not that they are in force.
             Caveat::DocumentNotInForce => (Outcome::Same, Reason::DocumentNotInForce),
+            Caveat::PartialDate => (Outcome::Same, Reason::PartialDate),
             Caveat::StaleData => (Outcome::Same, Reason::StaleData),
             _ => continue,
         };

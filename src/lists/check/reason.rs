@@ -81,6 +81,8 @@ reasons! {
     UnderReview, "under_review", REASON_UNDER_REVIEW;
     /// A document of the row is expired, suspended or revoked.
     DocumentNotInForce, "document_not_in_force", REASON_DOCUMENT_NOT_IN_FORCE;
+    /// The row's birth date is less precise than the recorded one.
+    PartialDate, "partial_date", REASON_PARTIAL_DATE;
     /// The user permitted stale reads, and the node was behind.
     StaleData, "stale_data", REASON_STALE_DATA;
     /// The agency's feed now has the person.

@@ -21,7 +21,7 @@ async fn stated_number_is_not_overridden_by_a_name() {
     assert!(registry.guesses().await.is_empty(), "a namesake is not asked about");
     let mistyped = [
         ("001170600465,Âu Nga,15/06/1970,Nữ,", "differs found_by_name"),
-        ("013579240,Âu Nga,1970,Nữ,", "differs found_by_name"),
+        ("013579240,Âu Nga,1970,Nữ,", "differs found_by_name partial_date"),
         ("001160500821,Mạc Liên,20/02/1960,Nữ,", "dead_or_missing found_by_name"),
     ];
     expect(&registry, HEADER, &mistyped).await;
@@ -81,7 +81,7 @@ async fn only_namesake_needs_more_than_a_birth_year() {
         (",Sầm Mận,04/09/1951,Nữ,".to_owned(), doubt),
         (format!(",Sầm Mận,04/09/1951,Nữ,{HOAN_KIEM}"), "differs found_by_name"),
         (format!(",Sầm Mận,09/04/1951,Nữ,{HAI_CHAU}"), "differs found_by_name"),
-        (format!(",Sầm Gái,1950,Nữ,{HOAN_KIEM}"), "dead_or_missing found_by_name"),
+        (format!(",Sầm Gái,1950,Nữ,{HOAN_KIEM}"), "dead_or_missing found_by_name partial_date"),
         (",Sầm Mận,09/04/1951,Nam,".to_owned(), "not_found namesake_of_other_gender"),
         (",Sầm Mận,,Nữ,".to_owned(), "not_compared not_searched"),
     ];

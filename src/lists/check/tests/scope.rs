@@ -86,6 +86,8 @@ async fn value_that_was_compared_only_in_part_says_so() {
         (format!("{KIM},Nữ,\"Số 9, Phường Hoàn Kiếmm Mới, Hà Nội\""), "partly_compared only_province"),
         (format!("{KIM},Nữ,\"Xã Chưa Từng Có, Đà Nẵng\""), "differs"),
         ("001141000054,Hồ Sửu,15/05/1941,Nữ,".to_owned(), "same only_part_of_date"),
+        ("001177000051,Hồ Kim,1977,Nữ,".to_owned(), "same partial_date"),
+        ("001177000051,Hồ Kim,08/1977,Nữ,".to_owned(), "same partial_date"),
         ("001141000054,Hồ Sửu,1941,Nữ,\"Phường Ba Đình, Hà Nội\"".to_owned(), "partly_compared not_known"),
         ("001177000051,,,,".to_owned(), "not_compared"),
     ];
@@ -169,7 +171,7 @@ async fn number_without_name_and_birth_date_is_not_same() {
         ("001177000051,,,Nữ,".to_owned(), "partly_compared only_number"),
         ("001177000051,Không rõ,không rõ,Nữ,".to_owned(), "partly_compared only_number"),
         (format!("001177000051,,,,{HOAN_KIEM}"), "partly_compared only_number"),
-        ("001177000051,,1977,Nữ,".to_owned(), "partly_compared only_number"),
+        ("001177000051,,1977,Nữ,".to_owned(), "partly_compared partial_date only_number"),
         ("001177000051,,23/08/1977,Nữ,".to_owned(), "same"),
     ];
     expect(&Memory::new(Setup::default(), people()), HEADER, &rows).await;
@@ -180,8 +182,8 @@ async fn honorific_is_ignored_and_two_ids_in_a_cell_are_unreadable() {
     let names = [("001177000051", "Hồ Thị Kim"), ("001177000052", "Ông Văn Thị Hà")];
     let people = names.map(|(id, name)| woman(id, name, "1977-08-23", Value::Null));
     let rows = [
-        ("001177000051,Bà Hồ Thị Kim,1977,,", "same remark"),
-        ("001177000052,Ông Văn Thị Hà,1977,,", "same"),
+        ("001177000051,Bà Hồ Thị Kim,1977,,", "same partial_date remark"),
+        ("001177000052,Ông Văn Thị Hà,1977,,", "same partial_date"),
         ("001177000051 001177000052,Hồ Thị Kim,23/08/1977,,", "unreadable unreadable_cell"),
         ("\"001177000051\n001177000052\",Hồ Thị Kim,23/08/1977,,", "unreadable unreadable_cell"),
     ];

@@ -67,6 +67,7 @@ reason-unreadable-cell = a cell cannot be read
 reason-standing-unknown = whether the person is alive was not checked
 reason-under-review = the person's commune is reviewing a report that a recorded value is wrong, so the result may change
 reason-document-not-in-force = a document is not in force
+reason-partial-date = the row has only the year or month of birth, so only that was compared
 reason-stale-data = the node's data may have been out of date
 reason-subscribed = subscribed
 reason-not-subscribed = NOT subscribed

@@ -67,6 +67,7 @@ reason-unreadable-cell = có ô không đọc được
 reason-standing-unknown = chưa kiểm tra người này còn sống hay không
 reason-under-review = xã, phường đang xác minh một thông tin bị báo là sai, nên kết quả có thể thay đổi
 reason-document-not-in-force = có giấy tờ không còn hiệu lực
+reason-partial-date = dòng chỉ có năm hoặc tháng sinh nên chỉ đối chiếu phần đó
 reason-stale-data = dữ liệu của nút có thể đã cũ
 reason-subscribed = đã đăng ký theo dõi
 reason-not-subscribed = CHƯA đăng ký theo dõi
