@@ -202,9 +202,12 @@ fn standing_text(attested: &AttestedAnswer) -> String {
 
 /// Returns a line for the outcome, which reads and receipts before version 4 lack, and one for each caveat.
 fn caveats_text(attested: &AttestedAnswer) -> String {
-    let conclusion = Conclusion { outcome: attested.outcome(), caveats: attested.caveats.clone() };
+    let conclusion =
+        Conclusion { outcome: attested.outcome(), caveats: attested.caveats.clone(), skipped: Vec::new() };
     match conclusion.outcome {
-        VerificationOutcome::Unspecified => conclusion.reasons().flat_map(|line| ["\n- ", line]).collect(),
+        VerificationOutcome::Unspecified => {
+            conclusion.reasons().flat_map(|line| ["\n- ".to_owned(), line]).collect()
+        }
         _ => format!("\n{}", conclusion.text()),
     }
 }

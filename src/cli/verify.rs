@@ -122,8 +122,8 @@ async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         Some((false, _)) => format!("{}\n{}", answer_text(&answer), tr(m::VERIFY_NOT_SUBSCRIBED)),
         None => answer_text(&answer),
     };
-    let (about, conclusion) =
-        ((answer.meta.clone(), answer.guesses), Conclusion::of(answer.outcome(), &answer.caveats));
+    let about = (answer.meta.clone(), answer.guesses);
+    let conclusion = Conclusion::of(answer.outcome(), &answer.caveats).without(answer.skipped());
     let code = verified(output, about, &resolution_text(&how), (answer.all_match, &conclusion), json, text)?;
     let is_malformed = |v: &&AttributeVerdict| {
         matches!(v.verdict(), Verdict::InvalidInput | Verdict::Unsupported | Verdict::NotPermitted)
@@ -148,8 +148,9 @@ async fn subscribe(
         why.field = why.field.replace("subscriptions[0].", "");
         return Err(malformed(&why));
     }
-    let SubjectResult { all_match, verdicts, resolution, guesses, standing, outcome, caveats, .. } =
-        result.verification.unwrap_or_default();
+    let SubjectResult {
+        all_match, verdicts, resolution, guesses, standing, outcome, caveats, skipped, ..
+    } = result.verification.unwrap_or_default();
     let meta = response.meta;
     let answer = VerifyResponse {
         meta,
@@ -160,6 +161,7 @@ async fn subscribe(
         standing,
         outcome,
         caveats,
+        skipped,
         ..Default::default()
     };
     Ok((answer, result.subscribed))

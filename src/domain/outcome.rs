@@ -100,6 +100,12 @@ impl Caveats {
         }
     }
 
+    /// Adds the details of a scanned card that were not compared. Without its name and birth date, it may carry anybody's number.
+    pub fn skipped(self, attributes: &[i32]) -> Self {
+        let is_skipped = |attribute: Attribute| attributes.contains(&attribute.into());
+        self.with(Caveat::NotCompared, is_skipped(Attribute::FullName) || is_skipped(Attribute::BirthDate))
+    }
+
     /// The caveats in the order of their numbers.
     pub fn list(self) -> Vec<i32> {
         Caveat::NUMBERS.iter().copied().filter(|number| self.0.contain(*number)).collect()

@@ -1,16 +1,19 @@
 //! Shows the outcome of a verification and its caveats, as the registry has computed them.
 
 use dancu_proto::json::{named, word};
-use dancu_proto::registry::{Caveat, VerificationOutcome};
+use dancu_proto::registry::{Attribute, Caveat, VerificationOutcome};
 use serde_json::{Value, json};
 
-use crate::language::{Text, tr};
+use crate::language::{Text, localize, tr};
 use crate::m;
+use crate::words::in_words;
 
 /// An outcome with the names of its caveats, as in a receipt.
 pub struct Conclusion {
     pub outcome: VerificationOutcome,
     pub caveats: Vec<String>,
+    /// The details of a scanned card that the outcome does not cover.
+    pub skipped: Vec<Attribute>,
 }
 
 impl Conclusion {
@@ -19,7 +22,13 @@ impl Conclusion {
         let name = |number: &i32| {
             Caveat::try_from(*number).map_or_else(|_| number.to_string(), |it| word(it).to_owned())
         };
-        Self { outcome, caveats: caveats.iter().map(name).collect() }
+        Self { outcome, caveats: caveats.iter().map(name).collect(), skipped: Vec::new() }
+    }
+
+    /// Adds the field `skipped` of a response.
+    #[must_use]
+    pub fn without(self, skipped: impl Iterator<Item = Attribute>) -> Self {
+        Self { skipped: skipped.collect(), ..self }
     }
 
     /// The outcome in words.
@@ -32,19 +41,26 @@ impl Conclusion {
         })
     }
 
-    /// The caveats in words.
-    pub fn reasons(&self) -> impl Iterator<Item = &str> {
-        self.caveats.iter().map(|name| named(name).and_then(caveat).map_or(name.as_str(), |text| tr(text)))
+    /// The caveats and the skipped details in words.
+    pub fn reasons(&self) -> impl Iterator<Item = String> {
+        let reason = |name: &String| named(name).and_then(caveat).map_or_else(|| name.clone(), localize);
+        let attributes = self.skipped.iter().copied().map(in_words).collect::<Vec<_>>().join(", ");
+        let skipped = (!attributes.is_empty()).then(|| localize(m::OutcomeSkipped { attributes }));
+        self.caveats.iter().map(reason).chain(skipped)
     }
 
-    /// A line with the outcome, and one for each caveat.
+    /// A line with the outcome, and one for each reason.
     pub fn text(&self) -> String {
-        self.reasons().fold(self.title().to_owned(), |text, reason| text + "\n- " + reason)
+        self.reasons().fold(self.title().to_owned(), |text, reason| text + "\n- " + &reason)
     }
 
-    /// The members `outcome` and `caveats`.
+    /// The members `outcome`, `caveats` and, if there are any such details, `skipped`.
     pub fn json(&self) -> Value {
-        json!({ "outcome": word(self.outcome), "caveats": self.caveats })
+        let mut json = json!({ "outcome": word(self.outcome), "caveats": self.caveats });
+        if !self.skipped.is_empty() {
+            json["skipped"] = self.skipped.iter().copied().map(word).collect();
+        }
+        json
     }
 }
 

@@ -203,6 +203,8 @@ fn bank_matches_names_without_diacritics_by_default() {
         "{shown}"
     );
 
+    assert!(shown.contains("NOT compared, because your agency may not verify"), "{shown}");
+    assert_eq!(bank.ends(0, &["verify", &card])["skipped"][0], "old_id_number");
     assert_eq!(bank.shows(1, &["verify", &card, "--strict"]), shown, "a scan is a card wherever it is given");
 
     // `--require` overrides the default. This is the first of the bank's five failed attempts.

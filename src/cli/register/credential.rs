@@ -207,7 +207,7 @@ async fn verify(question: Question, output: &Output) -> Result<ExitCode, Failure
     let answer = answer.map_err(|e| Failure::from(e).unanswered())?;
     question.receipt.save(answer.receipt.as_ref())?;
     let (about, text) = ((answer.meta.clone(), answer.guesses), || verified_text(&answer, on));
-    let conclusion = Conclusion::of(answer.outcome(), &answer.caveats);
+    let conclusion = Conclusion::of(answer.outcome(), &answer.caveats).without(answer.skipped());
     let code = answer::verified(
         output,
         about,

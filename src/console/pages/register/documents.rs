@@ -143,7 +143,7 @@ impl CardCheck {
         // The lines above have the other caveats in more detail.
         let mut rest = response.caveats.clone();
         rest.retain(|it| !DETAILED.map(i32::from).contains(it));
-        let conclusion = Conclusion::of(response.outcome(), &rest);
+        let conclusion = Conclusion::of(response.outcome(), &rest).without(response.skipped());
         html! {
             div.finding.(class) {
                 @for (place, line) in lines.iter().flatten().enumerate() {

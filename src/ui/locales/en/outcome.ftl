@@ -4,6 +4,7 @@ outcome-confirmed = CONFIRMED
 outcome-needs-review = NEEDS REVIEW
 outcome-not-confirmed = NOT CONFIRMED
 outcome-unknown = NO OUTCOME: an earlier release gave this result, so documents, reviews and weak matches were not summed up
+outcome-skipped = NOT compared, because your agency may not verify these details of the card: { $attributes }
 caveat-mismatch = a claim differs from the record
 caveat-not-compared = a claim could not be compared
 caveat-not-living = the person is dead or missing, or the record is inactive

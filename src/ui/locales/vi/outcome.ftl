@@ -4,6 +4,7 @@ outcome-confirmed = ĐÃ XÁC NHẬN
 outcome-needs-review = CẦN XEM XÉT
 outcome-not-confirmed = KHÔNG XÁC NHẬN
 outcome-unknown = KHÔNG CÓ KẾT LUẬN: kết quả này do một phiên bản cũ trả về, nên chưa tính đến giấy tờ, việc xác minh và mức độ khớp
+outcome-skipped = CHƯA đối chiếu, vì cơ quan không được xác minh các thông tin này trên thẻ: { $attributes }
 caveat-mismatch = có thông tin khác với hồ sơ
 caveat-not-compared = có thông tin không so sánh được
 caveat-not-living = người này đã chết hoặc mất tích, hoặc hồ sơ không còn hiệu lực

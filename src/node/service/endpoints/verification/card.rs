@@ -114,6 +114,15 @@ pub fn keep_permitted(subject: &mut Subject, added: usize, licence: &Licence) {
     }
 }
 
+/// The attributes in a QR code, if there is one, that the agency may not verify.
+pub fn skipped(card_qr: &str, licence: &Licence) -> Vec<i32> {
+    if card_qr.is_empty() {
+        return Vec::new();
+    }
+    let claims = card::parse(card_qr, "").into_iter().flat_map(|card| card.claims);
+    claims.filter(|claim| !licence.permits(claim)).map(|claim| claim.attribute).collect()
+}
+
 /// The rejection of a field that is set although the QR code takes its place.
 pub fn replaced_by_qr(field: &str) -> Rejection {
     reject(ErrorReason::FieldInvalid, field, api::CARD_QR_REPLACES_FIELD)

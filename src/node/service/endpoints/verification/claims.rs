@@ -69,7 +69,15 @@ async fn answer(
     let (result, wrong) =
         judge(view, &call.access_record, subject, found)?.map_err(|refused| view.refusal(&refused))?;
     let SubjectResult {
-        all_match, verdicts, resolution, record_revision, standing, outcome, caveats, ..
+        all_match,
+        verdicts,
+        resolution,
+        record_revision,
+        standing,
+        outcome,
+        caveats,
+        skipped,
+        ..
     } = result;
     if !all_match && verdicts.iter().all(is_match) {
         call.access_record.set_result(disclosure::NOT_LIVING);
@@ -85,6 +93,7 @@ async fn answer(
         guesses: None,
         outcome,
         caveats,
+        skipped,
     };
     Ok((response, wrong))
 }
@@ -188,7 +197,8 @@ fn judge(
             Ok(comparison) => comparison,
             Err(refused) => return Ok(Err(refused)),
         };
-    let (mut caveats, mut relied_on) = (view.caveats(), outcome::field_of(key));
+    let skipped = card::skipped(&subject.card_qr, view.licence());
+    let (mut caveats, mut relied_on) = (view.caveats().skipped(&skipped), outcome::field_of(key));
     if card::is_presented(key, &subject.card_qr) {
         // Like the standing, the state of a document is only for a caller who knows its holder.
         let mut verdict = CredentialVerdict::Unspecified;
@@ -219,6 +229,7 @@ fn judge(
         guesses: None,
         outcome,
         caveats,
+        skipped,
     };
     Ok(Ok((result, wrong)))
 }

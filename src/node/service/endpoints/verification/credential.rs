@@ -17,7 +17,7 @@ use dancu_proto::registry::{
 };
 use tonic::Status;
 
-use super::card::{keys as card_keys, misfit, replaced_by_qr, wrong_date};
+use super::card::{keys as card_keys, misfit, replaced_by_qr, skipped, wrong_date};
 use super::{claims, disclosure};
 use crate::service::budget::FailedAttempts;
 use crate::service::endpoints::credentials::as_far_as_known;
@@ -191,7 +191,9 @@ fn judge(
     });
     call.access_record.set_verdicts(person.uid, &holder_verdicts);
     let has_cancelled_id = resolution.cancelled || person.cancelled_personal_ids.contains(&document.number);
+    let skipped = skipped(&request.card_qr, view.licence());
     let (outcome, caveats) = caveats(view, request, verdict)
+        .skipped(&skipped)
         .claims(&request.holder_claims, &holder_verdicts, person.birth_date, claims::today())
         .person(standing, has_cancelled_id, disputed, Fields::NONE.with(PersonField::Credentials))
         .conclude(all_match);
@@ -209,6 +211,7 @@ fn judge(
         standing: standing.into(),
         outcome,
         caveats,
+        skipped,
         ..VerifyCredentialResponse::default()
     };
     Ok((response, wrong.and(wrong_date)))

@@ -51,6 +51,29 @@ async fn qr_code_becomes_the_claims_that_the_agency_may_verify() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn skipped_details_of_a_card_are_named_and_may_not_be_its_name_or_birth_date() {
+    use Attribute::{BirthDate, FullName, Gender, OldIdNumber};
+    use dancu_proto::registry::VerificationOutcome::{Confirmed, NeedsReview};
+    let registry = Registry::new(false).await;
+    let (on_card, card_qr) = ([FullName, BirthDate, Gender, OldIdNumber], || qr(1, NAME, "01082024"));
+    for subset in 1..16 {
+        let part = |bit| (0..4).filter(move |at| subset >> at & 1 == bit).map(|at| i32::from(on_card[at]));
+        let verify = part(1).map(|attribute| VerifyPermission { attribute, weakest: 0 }).collect();
+        registry.permit(AccessPolicy { verify, ..bank_policy() }).await;
+        let expected = (if subset % 4 == 3 { Confirmed } else { NeedsReview }, part(0).collect::<Vec<_>>());
+
+        let it = registry.verify(scanned(card_qr())).await;
+        assert_eq!((it.outcome(), it.skipped), expected);
+        let it = registry.credential(VerifyCredentialRequest { on: None, ..scanned_card(card_qr()) }).await;
+        assert_eq!((it.outcome(), it.skipped), expected);
+        let batch = BatchVerifyRequest { subjects: vec![scanned(card_qr())], ..Default::default() };
+        let it = registry.verification().batch_verify(batch).await.unwrap().into_inner().results.remove(0);
+        assert_eq!((it.outcome(), it.skipped), expected);
+    }
+    registry.server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn qr_code_finds_the_card_with_its_issue_date() {
     let registry = Registry::new(false).await;
     let older = card(1, CredentialType::CitizenIdCard, PartialDate { year: 2021, ..ISSUED });
