@@ -25,6 +25,17 @@ fn optimised_binary_has_no_test_hooks() {
     }
 }
 
+/// The destructors of RocksDB's global objects must not run beside a background thread. The dynamic loader reports when they do.
+#[test]
+fn tools_run_exit_handlers_only_for_a_profile() {
+    for is_profiled in [false, true] {
+        let mut command = dancu(["version"]);
+        command.env("LD_DEBUG", "files").envs(is_profiled.then_some(("LLVM_PROFILE_FILE", "/dev/null")));
+        let (code, out, loader) = ended(command.output().unwrap());
+        assert_eq!((code, out.is_empty(), loader.contains("calling fini")), (0, false, is_profiled));
+    }
+}
+
 #[test]
 fn tools_dev_is_ready_soon_and_keeps_its_data() {
     let folder = tempfile::tempdir().unwrap();
