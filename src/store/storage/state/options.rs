@@ -206,7 +206,12 @@ fn partitioned_blocks(cache: &Cache) -> BlockBasedOptions {
 /// hyper clock cache, and hash indexes within blocks.
 pub(super) fn rocks(options: &StateOptions) -> Rocks {
     let cache = Cache::new_lru_cache(options.block_cache_bytes);
-    let mut rocks = Options::default();
+    // A compaction buffers a whole file to sample it for the dictionary. RocksDB charges that to the cache, but lets it overflow.
+    let sampled = (options.block_cache_bytes / 4).max(2 * TRAINING_BYTES as usize);
+    // The bindings have no setter for it. This must come first, because the result would not keep an environment or cache alive.
+    let mut rocks = Options::default()
+        .get_options_from_string(format!("bottommost_compression_opts={{max_dict_buffer_bytes={sampled}}}"))
+        .expect("the option exists in the pinned RocksDB");
     rocks.set_env(&options.keyring.files().rocksdb_env());
     rocks.set_block_based_table_factory(&partitioned_blocks(&cache));
     // All tables are flushed together, so that after a crash they are the state after some entry.
@@ -230,4 +235,24 @@ pub(super) fn rocks(options: &StateOptions) -> Rocks {
     #[cfg(any(test, feature = "test-util"))]
     rocks.set_disable_auto_compactions(crate::testing::simulated::active());
     Rocks { common: rocks, cache }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn samples_for_a_dictionary_fit_into_the_block_cache() {
+        let (folder, small) = (
+            tempfile::tempdir().unwrap(),
+            StateOptions { block_cache_bytes: 16 << 20, ..StateOptions::default() },
+        );
+        let mut options = of_table(Table::History, &rocks(&small));
+        options.create_if_missing(true);
+        drop(rocksdb::DB::open(&options, &folder).unwrap());
+        let log = std::fs::read_to_string(folder.path().join("LOG")).unwrap();
+        for in_effect in ["max_dict_buffer_bytes: 4194304", "max_dict_bytes: 16384", "enabled: true"] {
+            assert!(log.contains(&format!("bottommost_compression_opts.{in_effect}")), "{in_effect}");
+        }
+    }
 }
