@@ -149,6 +149,7 @@ mod voter_change;
 
 pub use crate::tasks::{recovery, restoration};
 pub(crate) use bulk::Bulk;
+pub(crate) use dancu_store::storage::state::PlaceFilter;
 /// The types reachable from a [`Reading`]. Services read the state only through this module, which decides when a read is safe.
 pub use dancu_store::storage::state::{
     AppliedMark, AsOf, AsOfError, ChangeScan, FirstRevision, NameCursor, ReadError, Resolved, ScanLimit,

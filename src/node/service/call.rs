@@ -158,6 +158,10 @@ impl Call {
         Ok(agency.to_owned())
     }
 
+    pub(super) fn deadline(&self) -> Instant {
+        self.deadline
+    }
+
     pub(super) fn caller(&self) -> &Caller {
         &self.connection.caller
     }

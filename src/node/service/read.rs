@@ -39,7 +39,7 @@ use dancu_runtime::machine::now_ms;
 use super::access_record::AccessRecordBuilder;
 use super::status;
 use super::uncounted::Uncounted;
-use crate::raft::{AsOf, Fault, NameCursor, ReadError, ReadMode, Reading, Resolved, StateView};
+use crate::raft::{AsOf, Fault, NameCursor, PlaceFilter, ReadError, ReadMode, Reading, Resolved, StateView};
 use dancu_store::testing::defect::{self, Defect};
 
 /// A consistent view of local state at the requested position. It adds every person that it finds to the audit record, and it is
@@ -383,7 +383,7 @@ impl LicensedView {
         Ok(holders.len() == 1)
     }
 
-    /// Searches by name (see [`StateView::named`]). Call [`LicensedView::record_shown_person`] for each person included
+    /// Searches by name (see [`StateView::named_in`]). Call [`LicensedView::record_shown_person`] for each person included
     /// in the response.
     ///
     /// # Errors
@@ -392,11 +392,12 @@ impl LicensedView {
         &self,
         folded: &str,
         born: Option<PartialDate>,
+        place: Option<PlaceFilter<'_>>,
         after: Option<NameCursor>,
         limit: usize,
     ) -> Result<(Vec<PersonRow>, Option<NameCursor>), Status> {
         self.may_list()?;
-        self.state.named(folded, born, after, limit).map_err(|error| self.failed(&error))
+        self.state.named(folded, born, place, after, limit).map_err(|error| self.failed(&error))
     }
 
     /// The name of an agency; empty if it is unknown.

@@ -35,7 +35,7 @@ impl Directory for LicensedView {
     fn namesakes(&self, person: &Person) -> Result<Vec<u64>, Status> {
         let Some(name) = &person.birth_name else { return Ok(Vec::new()) };
         let folded = text::folded(&matching::full_name(name));
-        let (rows, _) = self.named(&folded, person.birth_date, None, NAMESAKES)?;
+        let (rows, _) = self.named(&folded, person.birth_date, None, None, NAMESAKES)?;
         let is_near = |held: &Person| self.licence.covers(held) && may_be_one(held, person);
         let people = rows.into_iter().filter_map(|row| row.person);
         Ok(people.filter(is_near).map(|held| held.uid).collect())

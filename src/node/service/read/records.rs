@@ -29,7 +29,7 @@ use dancu_runtime::machine::now_ms;
 use parking_lot::Mutex;
 
 pub(in crate::service) use self::scans::Changes;
-use crate::raft::{AsOf, NameCursor, ReadError, Resolved, StateView};
+use crate::raft::{AsOf, NameCursor, PlaceFilter, ReadError, Resolved, StateView};
 use dancu_store::testing::defect::{self, Defect};
 
 /// The state at one revision, without what protections hide from the caller. Its methods are those of [`StateView`].
@@ -274,13 +274,15 @@ impl Records {
         &self,
         folded: &str,
         born: Option<PartialDate>,
+        place: Option<PlaceFilter<'_>>,
         mut after: Option<NameCursor>,
         limit: usize,
     ) -> Result<(Vec<PersonRow>, Option<NameCursor>), ReadError> {
         let mut found = Vec::new();
         // The cursor ends up in a page token, so a page must not stop at a sealed version.
         loop {
-            let (rows, next) = self.state.named(folded, born, after, limit.saturating_sub(found.len()))?;
+            let (rows, next) =
+                self.state.named_in(folded, born, place, after, limit.saturating_sub(found.len()))?;
             let expected = found.len() + rows.len();
             found.extend(self.all_shown(rows)?);
             if found.len() == expected || next.is_none() {

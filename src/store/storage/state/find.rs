@@ -3,7 +3,8 @@
 use std::fmt;
 
 use dancu_domain::command::{Alias, leads_to};
-use dancu_proto::registry::PartialDate;
+use dancu_domain::fields::Fields;
+use dancu_proto::registry::{PartialDate, Person, PersonField};
 use dancu_proto::store::PersonRow;
 use dancu_runtime::reads;
 use rocksdb::ReadOptions;
@@ -14,6 +15,10 @@ use crate::storage::error::StorageError;
 
 /// The maximum number of index rows that one call reads. It bounds the cost of searching for a common name.
 const MAX_ROWS: usize = 2_000;
+
+/// Whether a person lives where a search looks. It gets only the residences, without their houses and streets.
+#[doc(hidden)]
+pub type PlaceFilter<'a> = &'a dyn Fn(&Person) -> bool;
 
 /// A position in the index of a name: the last key read. It contains a birth date, which `Debug` omits.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,6 +49,23 @@ impl StateView {
         after: Option<NameCursor>,
         limit: usize,
     ) -> Result<(Vec<PersonRow>, Option<NameCursor>), ReadError> {
+        self.named_in(folded, born, None, after, limit)
+    }
+
+    /// Like [`StateView::named`], but does not read the records of people who are known to live elsewhere. The results may still
+    /// include such people.
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    #[doc(hidden)]
+    pub fn named_in(
+        &self,
+        folded: &str,
+        born: Option<PartialDate>,
+        place: Option<PlaceFilter<'_>>,
+        after: Option<NameCursor>,
+        limit: usize,
+    ) -> Result<(Vec<PersonRow>, Option<NameCursor>), ReadError> {
         let name = name_prefix(folded);
         let prefix = [&name[..], &date_prefix(born)].concat();
         let mut start = prefix.clone();
@@ -58,10 +80,18 @@ impl StateView {
         let (mut found, mut looked_at) = (Vec::new(), 0);
         loop {
             // Read as many records at once as the page still has room for.
-            let some = rows.by_ref().take(limit.saturating_sub(found.len()).clamp(1, reads::THREADS / 2));
-            let cursors: Vec<_> =
-                some.map(|row| parse_cursor(&row?.0[name.len()..])).collect::<Result<_, _>>()?;
-            let Some(last) = cursors.last().copied() else { return self.unless_compacted((found, None)) };
+            let room = limit.saturating_sub(found.len()).clamp(1, reads::THREADS / 2);
+            let (mut cursors, mut last) = (Vec::new(), None);
+            while cursors.len() < room
+                && let Some(row) = rows.next()
+            {
+                let cursor = *last.insert(parse_cursor(&row?.0[name.len()..])?);
+                looked_at += 1;
+                if !place.is_some_and(|place| self.lives_elsewhere(cursor.uid, place)) {
+                    cursors.push(cursor);
+                }
+            }
+            let Some(last) = last else { return self.unless_compacted((found, None)) };
             let people = self.read_each(cursors.iter(), |view, cursor| view.person(cursor.uid));
             for (cursor, row) in cursors.iter().zip(people) {
                 if let Some(row) = row?
@@ -70,11 +100,23 @@ impl StateView {
                     found.push(row);
                 }
             }
-            looked_at += cursors.len();
             if found.len() >= limit || looked_at >= MAX_ROWS {
                 return self.unless_compacted((found, Some(last)));
             }
         }
+    }
+
+    /// Whether the projection shows that a person lives elsewhere, both at this view and now. It never does for a person who may be
+    /// protected, so that not even the duration of a search depends on a hidden address.
+    fn lives_elsewhere(&self, uid: u64, place: PlaceFilter<'_>) -> bool {
+        use PersonField::{CurrentResidence, PermanentResidence, TemporaryResidences};
+        let fields =
+            Fields::IDENTITY.with(PermanentResidence).with(CurrentResidence).with(TemporaryResidences);
+        let summary = self.generation.projection.person(uid, fields);
+        summary.as_ref().and_then(|row| row.person.as_ref()).is_some_and(|person| {
+            let is_plain = person.protections.is_empty() && person.merged_into == 0;
+            is_plain && person.record_revision <= self.revision() && !place(person)
+        })
     }
 }
 

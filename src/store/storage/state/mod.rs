@@ -182,7 +182,7 @@ pub use self::decider::{Decided, Decider, Making, Readiness};
 pub use self::digest::Digest;
 pub use self::falsify::{Wrong, falsify};
 pub use self::feed::{ChangeScan, ScanLimit};
-pub use self::find::NameCursor;
+pub use self::find::{NameCursor, PlaceFilter};
 pub use self::generation::{look, look_with};
 #[doc(hidden)]
 pub use self::memory::Memory;

@@ -4,13 +4,11 @@
 //! carries that page's revision, and later pages are read at the same revision if the caller may read history. For other callers,
 //! each page shows the current records, because a page token must not be a way to find people by their former names.
 //!
-//! Each page reads a bounded number of index rows. A page may therefore contain few or no people even though more pages follow,
-//! for example in a search for a common name in a small administrative unit.
+//! A search within an administrative unit, or by an agency that is limited to some, skips the namesakes whom the projection shows to
+//! live elsewhere. A page is full unless it is the last one, or the search runs out of index reads or of half its time.
 //!
-//! A page token normally holds the position of the last index row that was read. Some agencies are limited to certain provinces,
-//! and that position could reveal a person who lives elsewhere. For such an agency, the token instead holds the position of the
-//! last person that the agency may see. Each page then reads more index rows, so that it can get past the people in other
-//! provinces.
+//! A page token holds the position of the last result. That of a short page holds the last index row that was read, unless the agency
+//! is limited to certain units, because that position could reveal a person who lives elsewhere.
 
 use dancu_domain::policy::Licence;
 use dancu_domain::units::{self, Coverage};
@@ -21,22 +19,20 @@ use dancu_proto::registry::{
     Person, PersonField, ReadOptions, Rejection,
 };
 use prost::Message;
+use tokio::time::Instant;
 use tonic::Status;
 
 use super::page::Page;
-use crate::raft::NameCursor;
+use crate::raft::{NameCursor, PlaceFilter};
 use crate::service::lookup::Lookup;
 use crate::service::read::LicensedView;
 use crate::service::status;
 
 /// Default staleness of a first page.
 const DEFAULT_STALENESS_MS: u64 = 5_000;
-/// The maximum number of index reads per page. It is low enough to finish quickly, and high enough to fill a page when the filter
-/// on the administrative unit excludes most people.
-const READS: usize = 8;
-/// The maximum number of index reads, and the people per read, for an agency that is limited to certain provinces. The product
-/// exceeds the number of people who share any one name, so that a search does not stop halfway.
-const PROVINCIAL_READS: (usize, usize) = (200, 1_000);
+/// The maximum number of index reads per page, and of people per read. The product exceeds the number of people who share any one name.
+const READS: usize = 200;
+const PEOPLE_PER_READ: usize = 1_000;
 
 /// The fields that select, order or describe the results.
 const REVEALED: [PersonField; 4] = [
@@ -67,7 +63,8 @@ pub async fn find(call: &Lookup, request: FindPersonsRequest) -> Result<FindPers
         call.access_record.set_fields(fields);
     }
     let search = Search::of(&request, fields, limit, call.max_message_bytes() / 2);
-    let (persons, next) = call.run_batch(move || search.page(&view, after)).await?;
+    let deadline = call.deadline();
+    let (persons, next) = call.run_batch(move || search.page(&view, after, deadline)).await?;
     let next_page = next.map(|after| Page { revision, instant_ms: u64::MAX, after }.token(&request));
     Ok(FindPersonsResponse { meta: Some(meta), persons, next_page: next_page.unwrap_or_default().into() })
 }
@@ -126,66 +123,70 @@ impl Search {
         &self,
         view: &LicensedView,
         after: Option<NameCursor>,
+        deadline: Instant,
     ) -> Result<(Vec<FoundPerson>, Option<NameCursor>), Status> {
         let folded = text::folded(&self.name);
         let of_provinces = view.licence().is_of_provinces();
+        let is_there = |person: &Person| self.is_in_unit(person) && view.licence().covers(person);
+        let place = (of_provinces || self.unit.is_some()).then_some::<PlaceFilter<'_>>(&is_there);
+        let half_time = deadline - (deadline - Instant::now()) / 2;
         let (mut hits, mut bytes) = (Vec::new(), 0);
-        let (reads, at_once) = if of_provinces { PROVINCIAL_READS } else { (READS, self.limit) };
-        // The position of the next read, and of the next page.
-        let (mut place, mut goes_on) = (after, after);
-        for _ in 0..reads {
-            // One more than the page can hold, to see whether there is another page.
-            let wanted = (at_once - hits.len()).max(1);
-            let (rows, next) = view.named(&folded, self.born, place, wanted)?;
+        let (mut next_read, mut last_hit) = (after, after);
+        // One more than the page can hold, to see whether there is another page.
+        let mut wanted = self.limit + 1;
+        for _ in 0..READS {
+            let rows;
+            (rows, next_read) = view.named(&folded, self.born, place, next_read, wanted)?;
+            if rows.len() >= wanted {
+                // If these do not fill the page, the projection lacks people.
+                wanted = (wanted * 2).min(PEOPLE_PER_READ);
+            }
             for person in rows.into_iter().filter_map(|row| row.person) {
-                if !view.covers(&person)? {
+                if !self.is_in_unit(&person) || !view.covers(&person)? {
                     continue;
                 }
-                let (uid, here) = (person.uid, place_of(&person));
-                if let Some(hit) = self.hit(view, person)? {
-                    bytes += hit.encoded_len();
-                    if hits.len() == self.limit || bytes > self.max_bytes && !hits.is_empty() {
-                        return Ok((hits, goes_on));
-                    }
-                    view.record_shown_person(uid);
-                    hits.push(hit);
+                let (position, hit) = (position_of(&person), self.hit(view, person)?);
+                bytes += hit.encoded_len();
+                if hits.len() == self.limit || bytes > self.max_bytes && !hits.is_empty() {
+                    return Ok((hits, last_hit));
                 }
-                goes_on = Some(here);
+                view.record_shown_person(position.uid);
+                hits.push(hit);
+                last_hit = Some(position);
             }
-            if next.is_none() {
+            if next_read.is_none() {
                 return Ok((hits, None));
             }
-            place = next;
-            if !of_provinces {
-                goes_on = next;
+            if (!of_provinces || !hits.is_empty()) && Instant::now() >= half_time {
+                break;
+            }
+            if Instant::now() >= deadline {
+                return Err(status::deadline_exceeded());
             }
         }
-        if of_provinces && goes_on == after {
+        if of_provinces && hits.is_empty() {
             return Err(status::invalid("birth_date", api::SEARCH_TOO_MANY_MATCHES));
         }
-        Ok((hits, goes_on))
+        Ok((hits, if of_provinces { last_hit } else { next_read }))
     }
 
-    fn hit(&self, view: &LicensedView, person: Person) -> Result<Option<FoundPerson>, Status> {
-        if self.unit.as_ref().is_some_and(|unit| !within(person.permanent_residence.as_ref(), unit)) {
-            return Ok(None);
-        }
+    fn is_in_unit(&self, person: &Person) -> bool {
+        self.unit.as_ref().is_none_or(|unit| within(person.permanent_residence.as_ref(), unit))
+    }
+
+    fn hit(&self, view: &LicensedView, person: Person) -> Result<FoundPerson, Status> {
         let name_strength = matching::strength(&self.name, &person.full_name()).into();
         let standing = view.standing(&person)?.into();
         let person = match &self.fields {
             Some(fields) => access::part(person, fields),
             None => person,
         };
-        Ok(Some(FoundPerson {
-            name_strength,
-            standing,
-            person: Some(view.shown(person, self.options.as_ref())),
-        }))
+        Ok(FoundPerson { name_strength, standing, person: Some(view.shown(person, self.options.as_ref())) })
     }
 }
 
 /// A person's position in the index of names.
-fn place_of(person: &Person) -> NameCursor {
+fn position_of(person: &Person) -> NameCursor {
     let born = person.birth_date.unwrap_or_default();
     NameCursor { born: (born.year, born.month, born.day), uid: person.uid }
 }

@@ -143,3 +143,25 @@ async fn all_pages_of_a_search_show_one_revision() {
     assert!(revisions.len() > 2 && revisions.iter().all(|revision| *revision == 5), "{revisions:?}");
     server.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn search_in_a_unit_has_full_pages() {
+    use dancu_testkit::fixtures::address;
+    let server = Server::ready(LimitsConfig::default()).await;
+    for serial in 1..=100 {
+        let permanent_residence = Some(address(if serial % 25 == 0 { "00004" } else { "79" }, ""));
+        server.create(&format!("r{serial}"), Person { permanent_residence, ..person(serial) }).await.unwrap();
+    }
+    let (name, unit) = ("Nguyễn Thị Thúy".to_owned(), Some(address("01", "")));
+    let mut request = FindPersonsRequest { name, unit, limit: 2, ..FindPersonsRequest::default() };
+    for expected in [[25, 50], [75, 100]] {
+        let answer = server.registry().find_persons(request.clone()).await.unwrap().into_inner();
+        assert_eq!(
+            answer.persons.into_iter().map(|hit| hit.person.unwrap().uid).collect::<Vec<_>>(),
+            expected
+        );
+        request.page = answer.next_page;
+    }
+    assert!(request.page.is_empty());
+    server.shutdown().await;
+}

@@ -3,6 +3,7 @@
 use dancu_domain::fields::Fields;
 use dancu_domain::level::HIGHEST;
 use dancu_domain::population::Population;
+use dancu_domain::text::folded;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::{
     AnnulMerge, Death, Event, Grounds, KeyResolution, PatchPerson, PersonField as F, SetProtection,
@@ -12,7 +13,7 @@ use dancu_proto::store::PersonRow;
 use super::super::projection::{BYTES_PER_PERSON, Projection, Source};
 use super::super::tables::{Row, id_key};
 use super::super::warm_up::ROWS_AT_ONCE;
-use super::super::{AsOf, Wrong, counting_reads, falsify};
+use super::super::{AsOf, PlaceFilter, Wrong, counting_reads, falsify};
 use super::encrypted::{send, snapshot};
 use super::*;
 
@@ -42,6 +43,18 @@ fn resolved(view: &StateView, key: &PersonKey) -> Option<(Person, KeyResolution)
         address.detail.clear();
     }
     Some((person, resolution))
+}
+
+fn lives_in_the_north(person: &Person) -> bool {
+    let stays = person.temporary_residences.iter().map(|stay| &stay.address);
+    let mut homes = stays.chain([&person.permanent_residence, &person.current_residence]).flatten();
+    homes.any(|home| home.unit_code.as_str() < "15")
+}
+
+fn found_in_the_north(view: &StateView, is_filtered: bool) -> Vec<Person> {
+    let place = is_filtered.then_some::<PlaceFilter<'_>>(&lives_in_the_north);
+    let (rows, _) = view.named_in(&folded("Nguyễn Văn An"), None, place, None, 100).unwrap();
+    rows.into_iter().filter_map(|row| row.person).filter(lives_in_the_north).collect()
 }
 
 fn with_memory(Disk { folder, store }: Disk, projection_bytes: usize) -> Disk {
@@ -128,6 +141,11 @@ fn projection_agrees_with_the_records() {
                 ([plain.store.view(), disk.store.view()], rng.random_range(0..=earlier[0].revision()));
             let past = now.clone().map(|view| view.at(AsOf::Revision(revision)).unwrap());
             for ([records, summaries], fields) in [(now, summarized()), (earlier, some), (past, some)] {
+                assert_eq!(
+                    found_in_the_north(&records, false),
+                    found_in_the_north(&summaries, true),
+                    "seed {seed}"
+                );
                 let (records, summaries) =
                     (records.of_fields(fields), summaries.of_fields(fields).accepting_summaries());
                 for key in &keys {
@@ -169,6 +187,25 @@ fn verifications_read_no_block_if_everybody_fits() {
     let memory = disk.store.memory();
     assert!((u64::from(people) / 5..u64::from(people)).contains(&memory.projected_people), "{memory:?}");
     assert_eq!(memory.projection_needs, Some(enough as u64));
+}
+
+#[test]
+fn search_in_a_place_reads_only_the_records_of_its_residents() {
+    let (disk, mut log) = (Disk::new(), Log::default());
+    let namesake = |n| {
+        let home = dancu_testkit::fixtures::address(if n == 250 { "00004" } else { "79" }, "");
+        log.command(create(Person { permanent_residence: Some(home), ..person(n, "An") }))
+    };
+    let commands = (1..=500).map(namesake).collect();
+    disk.store.apply(&[log.batch(commands)]).unwrap();
+    let search = |view: StateView| {
+        let (rows, _) =
+            view.named_in(&folded("Nguyễn Văn An"), None, Some(&lives_in_the_north), None, 1000).unwrap();
+        rows.len()
+    };
+    let counts = crate::testing::counts::of(|| assert_eq!(search(disk.store.view()), 1));
+    assert_eq!((counts.scanned_rows, counts.lookups), (500, 1));
+    assert_eq!(search(with_memory(disk, 0).store.view()), 500, "without a projection, nobody is skipped");
 }
 
 #[test]
