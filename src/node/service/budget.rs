@@ -7,8 +7,9 @@
 //! Quotas and budgets are replicated, so they apply across all nodes. Before a node tells the agency which claims matched, it
 //! commits all failed attempts of that request in one Raft command. Correct claims do not use up the budget.
 //!
-//! A node reserves calls from the daily quota in blocks, so most calls need no Raft command. If the node stops, the unused part
-//! of its block is lost for that day. A block is at most 1% of the quota.
+//! A node reserves calls from the daily quota in blocks, so most calls need no Raft command. When half a block is left, it
+//! reserves another half in the background, so that calls do not wait for the leader. If the node stops, the unused calls are lost for
+//! that day. They are at most 1% of the quota.
 //!
 //! A partitioned node still serves verifications that allow a stale read, as long as all their claims are correct. If a claim is
 //! wrong, the node cannot commit the failed attempt, and returns an error. But the agency can infer from that error that a claim
@@ -32,6 +33,7 @@ use dancu_proto::store::{ChargeGuesses, Charged, Command, GuessRow, Guesses, Res
 use dancu_runtime::machine::now_ms;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
 use tonic::Status;
 
 use super::call::Call;
@@ -53,6 +55,16 @@ pub(super) struct ReservedBlock {
     until_ms: u64,
     /// The quota under which the calls were reserved. A lower one voids them.
     calls_per_day: u64,
+    /// The latest reservation, until its calls are needed. It is a task, so that it outlives a caller who stops waiting.
+    next: Option<JoinHandle<Result<ReservedCalls, Status>>>,
+}
+
+impl ReservedBlock {
+    fn expire(&mut self) {
+        if now_ms() >= self.until_ms {
+            self.left = 0;
+        }
+    }
 }
 
 /// Calls that were taken from a block.
@@ -99,31 +111,34 @@ impl Call {
             blocks.entry(agency.agency_id.clone()).or_default().clone()
         };
         // Only one reservation runs at a time. Calls that wait for the lock then use the block that it reserved.
-        let mut block = self.in_time(shared.clone().lock_owned()).await?;
-        if now_ms() >= block.until_ms || agency.calls_per_day < block.calls_per_day {
-            block.left = 0;
+        let mut block = match shared.clone().try_lock_owned() {
+            Ok(block) => block,
+            Err(_) => {
+                self.withdraw_announcement();
+                self.in_time(shared.clone().lock_owned()).await?
+            }
+        };
+        if agency.calls_per_day < block.calls_per_day {
+            *block = ReservedBlock::default();
         }
         block.calls_per_day = agency.calls_per_day;
+        block.expire();
         if block.left < calls {
-            let wanted = (calls - block.left)
-                .max((agency.calls_per_day / RESERVATION_DIVISOR).clamp(1, MAX_RESERVATION));
-            let reserving =
-                self.write_with_default_deadline(internal_command(agency, Op::ReserveCalls(wanted)));
-            // Spawned, so that the reservation is added to the block even if this caller has stopped waiting.
-            let reserving = tokio::spawn(async move {
-                match reserving.await? {
-                    Some(Reply::Reserved(ReservedCalls { calls, until_ms })) => {
-                        (block.left, block.until_ms) = (block.left + calls, until_ms);
-                        Ok(block)
-                    }
-                    _ => Err(status::internal_bug("the reply to a reservation has the wrong kind")),
-                }
-            });
-            block = self.in_time(reserving).await?.map_err(|_| status::stopping())??;
+            // An earlier failure says nothing about now, so the reservation below is tried in any case.
+            drop(self.add_next(&mut block).await?);
+            block.expire();
+        }
+        let size = (agency.calls_per_day / RESERVATION_DIVISOR).clamp(1, MAX_RESERVATION);
+        if block.left < calls {
+            block.next = Some(self.reserve(agency, (calls - block.left).max(size)));
+            self.add_next(&mut block).await??;
         }
         match block.left.checked_sub(calls) {
             Some(left) => {
                 block.left = left;
+                if left < size / 2 && block.next.is_none() {
+                    block.next = Some(self.reserve(agency, size / 2));
+                }
                 Ok(Charge(Some((shared, ReservedCalls { calls, until_ms: block.until_ms }))))
             }
             None => {
@@ -131,6 +146,27 @@ impl Call {
                 Err(status::over_quota(agency.calls_per_day, wait))
             }
         }
+    }
+
+    fn reserve(&self, agency: &Agency, calls: u64) -> JoinHandle<Result<ReservedCalls, Status>> {
+        let reserving = self.write_with_default_deadline(internal_command(agency, Op::ReserveCalls(calls)));
+        tokio::spawn(async move {
+            match reserving.await? {
+                Some(Reply::Reserved(reserved)) => Ok(reserved),
+                _ => Err(status::internal_bug("the reply to a reservation has the wrong kind")),
+            }
+        })
+    }
+
+    /// Waits for the latest reservation, if any, and adds it to the block. The inner error is the reservation's, the outer one this call's.
+    async fn add_next(&self, block: &mut ReservedBlock) -> Result<Result<(), Status>, Status> {
+        let Some(next) = &mut block.next else { return Ok(Ok(())) };
+        self.withdraw_announcement();
+        let reserved = self.in_time(next).await?;
+        block.next = None;
+        Ok(reserved.map_err(|_| status::stopping())?.map(|ReservedCalls { calls, until_ms }| {
+            (block.left, block.until_ms) = (block.left + calls, until_ms);
+        }))
     }
 
     /// Charges the failed attempts in a response to each person's guess budget. Must complete before the response is sent.

@@ -6,6 +6,7 @@ mod writes;
 
 use std::future::Future;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use dancu_domain::policy::Policies;
@@ -19,13 +20,15 @@ use dancu_runtime::tls::Principal;
 use dancu_runtime::trace::{self, Stage};
 use dancu_runtime::{background, machine};
 use futures::FutureExt;
+use parking_lot::Mutex;
 use prost::Message;
 use tokio::time::{Instant, timeout_at};
+use tokio_util::task::task_tracker::TaskTrackerToken;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::admission::{Reservation, Ticket};
 use super::caller::Caller;
-use super::dispatch::{ConnectionContext, FOLLOW, RequestInfo};
+use super::dispatch::{BATCHES, ConnectionContext, FOLLOW, RequestInfo};
 use super::{Shared, deadline, dispatch, status};
 use crate::raft::{Error, Fault, ReadMode, Reading, StateView};
 use dancu_store::audit::Audit;
@@ -36,6 +39,9 @@ const GRACE: Duration = Duration::from_millis(10);
 
 /// How long to wait for the other nodes to send their latest audit records.
 const AUDIT_FETCH_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A read barrier that takes longer would outlast the audit log's wait for announced records.
+const SLOW_BARRIER: Duration = Duration::from_millis(8);
 
 /// A request in flight. Dropping it releases its permits.
 pub(super) struct Call {
@@ -50,6 +56,8 @@ pub(super) struct Call {
     correlated: bool,
     /// `None` for operators, who must not be locked out during overload.
     ticket: Option<Arc<Ticket>>,
+    /// Makes the next sync of the audit log wait for this call's record.
+    announced: Mutex<Option<TaskTrackerToken>>,
     /// Makes background work yield to this call. `None` if the call itself waits for background work.
     _caller: Option<background::Caller>,
 }
@@ -75,6 +83,7 @@ impl Shared {
             method,
             correlated,
             ticket,
+            announced: Mutex::default(),
             _caller: background_guard(method),
         }
     }
@@ -166,6 +175,24 @@ impl Call {
         &self.connection.caller
     }
 
+    /// Lets the next sync of the audit log wait for this call's record, unless that is known to take long.
+    ///
+    /// # Errors
+    /// `AUDIT_UNAVAILABLE`.
+    pub(super) fn announce_record(&self) -> Result<(), Status> {
+        let announced = self.shared.node.audit().map(|audit| audit.log()?.announce()).transpose();
+        let announced = announced.map_err(|_| status::audit_unavailable())?;
+        if !BATCHES.contains(&self.method) && !self.shared.is_barrier_slow.load(Ordering::Relaxed) {
+            *self.announced.lock() = announced;
+        }
+        Ok(())
+    }
+
+    /// Stops the audit log from waiting for this call. Call it before a long wait, which would otherwise delay other responses.
+    pub(super) fn withdraw_announcement(&self) {
+        self.announced.lock().take();
+    }
+
     /// Waits until this node has applied all earlier writes. Returns false if that takes longer than the default deadline.
     pub(super) async fn has_caught_up(&self) -> bool {
         let deadline = Instant::now() + Duration::from_millis(self.shared.limits.default_deadline_ms);
@@ -200,10 +227,15 @@ impl Call {
         let _stage = trace::enter(Stage::ReadBarrier);
         // `read` enforces the deadline itself, so a second timer is unnecessary.
         let read = || self.shared.node.read(mode, self.deadline);
-        Ok(match self.reservation() {
-            Some(reservation) => Box::pin(reservation.lend_during(read())).await?,
-            None => read().await?,
-        })
+        let begun = Instant::now();
+        let reading = match self.reservation() {
+            Some(reservation) => Box::pin(reservation.lend_during(read())).await,
+            None => read().await,
+        };
+        if mode == ReadMode::Linearizable {
+            self.shared.is_barrier_slow.store(begun.elapsed() > SLOW_BARRIER, Ordering::Relaxed);
+        }
+        Ok(reading?)
     }
 
     /// See [`Admission::readmit`](super::admission::Admission::readmit).

@@ -32,15 +32,13 @@ use dancu_proto::registry::{
     Consistency, ErrorReason, Feed, LegalBasis, ReadOptions, Rejection, RequestContext,
 };
 use dancu_runtime::tls::Principal;
-use parking_lot::Mutex;
 use tokio::time::timeout;
-use tokio_util::task::task_tracker::TaskTrackerToken;
 use tonic::{Request, Response, Status};
 
 use super::access_record::{self, AccessRecordBuilder};
 use super::call::Call;
 use super::caller::Caller;
-use super::dispatch::{BATCHES, ConnectionContext, FOLLOW};
+use super::dispatch::{ConnectionContext, FOLLOW};
 use super::read::{self, LicensedView};
 use super::{Shared, status};
 use crate::raft::ReadMode;
@@ -58,8 +56,6 @@ pub(super) struct Lookup {
     asker: OnceLock<RequestContext>,
     /// The limits of the policies that cover the call.
     daily_limits: OnceLock<Vec<DailyLimit>>,
-    /// Makes the next sync of the audit log wait for this lookup's record.
-    announced: Mutex<Option<TaskTrackerToken>>,
 }
 
 impl Shared {
@@ -113,16 +109,12 @@ impl Shared {
         let call = Arc::new(call?);
         let method = call.method;
         // Check the audit log before reading, to avoid computing a response that could not be sent.
-        let announced = self.node.audit().map(|audit| audit.log()?.announce()).transpose();
-        let announced = announced.map_err(|_| status::audit_unavailable())?;
-        // A batch takes too long for the next sync of the audit log to wait for its record.
-        let announced = Mutex::new(announced.filter(|_| !BATCHES.contains(&method)));
+        call.announce_record()?;
         let lookup = Lookup {
             call,
             access_record: AccessRecordBuilder::default(),
             asker: OnceLock::new(),
             daily_limits: OnceLock::new(),
-            announced,
         };
         let answer = serve(&lookup, request).await;
         // A failed request counts too, and the limit hides its error, which may depend on the people's records.
@@ -149,7 +141,7 @@ impl Shared {
             return answer.map(|answer| (answer, None));
         }
         let recorded = audit.record(record);
-        lookup.announced.lock().take();
+        lookup.withdraw_announcement();
         match recorded {
             Ok(recorded) => {
                 let position = recorded.position;
@@ -182,8 +174,6 @@ impl Lookup {
             return Ok(());
         }
         if let Some(limits) = self.daily_limits.get().filter(|limits| !limits.is_empty()) {
-            // The next sync of the audit log must not wait for a Raft commit.
-            self.announced.lock().take();
             // Boxed, because few lookups have a limit.
             Box::pin(self.count_reads(limits, &people)).await?;
         }
@@ -210,7 +200,7 @@ impl Lookup {
         if let Ok(done) = timeout(SLOW_READ, &mut read).await {
             return Ok(done);
         }
-        self.announced.lock().take();
+        self.withdraw_announcement();
         self.in_time(read).await
     }
 

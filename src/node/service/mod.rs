@@ -79,6 +79,7 @@ mod write_audit;
 use std::future::Future;
 use std::io;
 use std::num::NonZero;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::thread::available_parallelism;
 use std::time::Duration;
@@ -118,6 +119,8 @@ pub(crate) struct Shared {
     limits: LimitsConfig,
     metrics: Arc<Metrics>,
     admission: admission::Admission,
+    /// Whether the last linearizable read waited long for the voters, as it does at a distance.
+    is_barrier_slow: AtomicBool,
     /// The part of the agencies' call quotas that this node has reserved.
     quotas: budget::Quotas,
     used_shares: referral::UsedShares,
@@ -247,6 +250,7 @@ impl Shared {
             limits: limits.clone(),
             metrics: metrics.clone(),
             admission: admission::Admission::new(limits, metrics.clone()),
+            is_barrier_slow: AtomicBool::new(false),
             quotas: budget::Quotas::default(),
             used_shares: referral::UsedShares::default(),
             uncounted: Arc::default(),

@@ -67,6 +67,7 @@ impl Call {
     }
 
     async fn applied(&self, mut command: Box<Command>) -> Result<Reply, Status> {
+        self.withdraw_announcement();
         self.shared.check_forwarding(&command)?;
         let audit = WriteAudit::of(&command);
         self.shared.record_gateway(self.method, &self.connection, &audit)?;
@@ -155,6 +156,7 @@ impl Call {
         &self,
         command: Command,
     ) -> Result<Option<reply::Reply>, Status> {
+        self.withdraw_announcement();
         // Boxed, because a write's future is large and would enlarge the future of every lookup, although most lookups never write.
         self.in_time(Box::pin(self.shared.commit_charge(command, self.deadline))).await?
     }
@@ -191,6 +193,7 @@ impl Call {
             method: self.method,
             correlated: self.correlated,
             ticket: None,
+            announced: None.into(),
             _caller: None,
         })
     }

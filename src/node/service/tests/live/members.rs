@@ -250,7 +250,7 @@ async fn unknown_entry_kind_stops_the_node_once_committed() {
 /// Without announcements, the log would sync for only a few responses at a time. The only symptom would be lower
 /// throughput. Runs on one thread, so that requests are served in order.
 #[tokio::test]
-async fn running_lookup_is_announced_to_the_audit_log_and_a_batch_is_not() {
+async fn running_lookup_is_announced_to_the_audit_log_unless_it_will_take_long() {
     let leader = Server::ready(LimitsConfig::default()).await;
     let provincial = |config: &mut NodeConfig| {
         "node2".clone_into(&mut config.name);
@@ -276,13 +276,21 @@ async fn running_lookup_is_announced_to_the_audit_log_and_a_batch_is_not() {
     assert_eq!(announced(), 0);
     assert!(poll!(&mut batch).is_pending(), "the batch is under way");
 
-    let read = ReadPersonRequest { key: person, ..ReadPersonRequest::default() };
+    let request = ReadPersonRequest { key: person, ..ReadPersonRequest::default() };
     let mut registry = server.registry();
-    let mut read = Box::pin(registry.read_person(read));
+    let mut read = Box::pin(registry.read_person(request.clone()));
     assert!(poll!(&mut read).is_pending());
     eventually(|| async { announced() == 1 }).await;
     drop(read);
     eventually(|| async { announced() == 0 }).await;
     drop(batch);
+
+    // Once a read has waited long for the voters, no sync waits for the next one.
+    registry.read_person(request.clone()).await.unwrap_err();
+    let mut read = Box::pin(registry.read_person(request));
+    assert!(poll!(&mut read).is_pending());
+    server.health("").await.unwrap();
+    assert_eq!(announced(), 0);
+    drop(read);
     server.shutdown().await;
 }

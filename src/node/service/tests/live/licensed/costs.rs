@@ -1,8 +1,10 @@
-//! Tests what calls cost: the allocations of a verification and of a write, and the quota of calls that are shed.
+//! Tests what calls cost: the allocations of a verification and of a write, quotas, and delays for other calls.
 
 use bytes::Bytes;
+use dancu_domain::policy::PolicyKey;
 use dancu_proto::registry::verification_server::Verification as _;
 use dancu_proto::registry::{PatchPerson, StreamedWrite, WriteStreamRequest};
+use dancu_proto::store::policy_row::Row;
 use dancu_testkit::fixtures::address;
 use futures::FutureExt as _;
 use futures::future::join_all;
@@ -191,4 +193,45 @@ async fn calls_that_are_shed_cost_no_quota() {
         assert_eq!(served, 100_000, "writes: {writes}");
         server.shutdown().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn quota_is_reserved_ahead_but_never_more_than_a_block() {
+    let server = Server::ready(LimitsConfig::default()).await;
+    server.create("w-1", person(1)).await.unwrap();
+    server.license(&[], &[]).await;
+    let put = PutAgencyRequest { agency: Some(Agency { calls_per_day: 1000, ..agency() }) };
+    PolicyClient::new(server.channel.clone()).put_agency(put).await.unwrap();
+    let (bank, key) = (server.licensed().await, PolicyKey::Calls(AGENCY.into()));
+    let reserved = || match server.node.replica().unwrap().state.view().policy_row(&key).unwrap() {
+        Some(Row::Calls(row)) => row.calls,
+        _ => 0,
+    };
+    for served in 1..=40 {
+        let request = VerifyRequest { subject: Some(by_name()), ..VerifyRequest::default() };
+        VerificationClient::new(bank.channel.clone()).verify(request).await.unwrap();
+        eventually(|| async { (5..=10).contains(&(reserved() - served)) }).await;
+    }
+    server.shutdown().await;
+}
+
+#[tokio::test]
+async fn audit_log_does_not_wait_for_a_call_that_commits() {
+    let (server, limits) = (Server::ready(LimitsConfig::default()).await, LimitsConfig::default());
+    let shared = Shared::new(server.node.clone(), &limits, server.metrics.clone(), &CancellationToken::new());
+    let connection = ConnectionContext::new(Caller::Known(Principal::agency(AGENCY)), Arc::default());
+    let call = shared.admit_part(Arc::new(connection), "Verification/VerifyStream").await.unwrap();
+    let announced = || server.node.audit().unwrap().log().unwrap().announced();
+    let limited = Arc::new(Agency { calls_per_day: 1000, ..agency() });
+    for commit in [
+        call.write_internal(dancu_proto::store::Command::default()).map(drop).boxed_local(),
+        call.charge_quota(Some(&limited), 1).map(drop).boxed_local(),
+    ] {
+        call.announce_record().unwrap();
+        assert_eq!(announced(), 1);
+        assert!(commit.now_or_never().is_none());
+        assert_eq!(announced(), 0);
+    }
+    drop((call, shared));
+    server.shutdown().await;
 }
