@@ -206,3 +206,54 @@ async fn cluster_backup_restores_the_audit_trail_except_for_the_reported_last_se
         is_provable(address, folder.path());
     }
 }
+
+/// Waits until the backup has every audit record so far.
+async fn archived(to: &str) {
+    // The size of another node's log is a little older than the time that the backup states for it.
+    let goal_ms = now_ms() + 2000;
+    eventually("the backup to have the reads", TIMEOUT, async || {
+        let status: Value = serde_json::from_str(&command::run(["backup", "status", to, "--json"]).1).ok()?;
+        (status[0]["audit_trail"]["newest_ms"].as_u64()? > goal_ms).then_some(())
+    })
+    .await;
+}
+
+/// A log cleaner deletes the unsealed records of node 2 everywhere, and one voter then starts its copy again.
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_backup_repairs_a_tail_that_every_node_has_lost() {
+    let folder = tempfile::tempdir().unwrap();
+    let paths = ["backup", "backup.key"].map(|name| folder.path().join(name));
+    let [to, key] = paths.each_ref().map(|path| path.to_str().unwrap());
+    std::fs::create_dir(to).unwrap();
+    let mut cluster = backed_up(3, to, key).await;
+    let addresses = cluster.fleet.client_addresses();
+    api::registry(&addresses[1]).create_person(api::create("add", citizen(1))).await.unwrap();
+    let all_list = async |count| {
+        for address in &addresses {
+            let is_listed = async || history(address, 1).await.filter(|reads| reads.len() == count);
+            eventually("every read to be listed", TIMEOUT, is_listed).await;
+        }
+    };
+    all_list(0).await;
+    assert_eq!(read(addresses[1].clone(), 1, 1, 5).await.len(), 5);
+    all_list(5).await;
+    archived(to).await;
+
+    cluster.node(0).kill().unwrap();
+    for i in 0..3 {
+        let log = dancu::audit::folder(&cluster.node(i).config().data_dir, 2);
+        std::fs::remove_file(log.join(dancu::audit::log::segments::name(0))).unwrap();
+    }
+    assert_eq!(read(addresses[1].clone(), 2, 1, 2).await.len(), 2);
+    eventually("a voter to notice the loss", TIMEOUT, async || {
+        history(&addresses[2], 1).await?;
+        cluster.status(2).await.problems.iter().find(|it| it.kind == "audit_damaged").map(drop)
+    })
+    .await;
+    cluster.restart(0).await;
+    for (i, expected) in [(0, 1), (2, 0)] {
+        let fetch = || command::run(["audit", "fetch", to, "--key", key, "-e", &addresses[i]]).0;
+        eventually("the result of the fetch", TIMEOUT, async || (fetch() == expected).then_some(())).await;
+    }
+    all_list(7).await;
+}

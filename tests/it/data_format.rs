@@ -495,6 +495,29 @@ async fn data_format_of_a_sealed_audit_trail_is_read_also_from_a_backup() {
     has_saved_trail(&cluster, &fixture).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_a_backup_with_a_hole_after_its_segments_is_reported_for_the_right_period() {
+    let (_folder, fixture) = unpacked("sealed");
+    let archive = "backup/8f256262-e8a5-4b09-993d-1dc34a4ac108.557f0b97f4f2fec97ab4a553904ea42f";
+    let lost = "audit/1/1-8467-8918-8790-1798728816029-1798728817091-58902";
+    std::fs::remove_file(fixture.join(archive).join(lost)).unwrap();
+    let config = NodeConfig::loopback("central-1", Role::Central, &fixture.join("restored"));
+    std::fs::write(fixture.join("node.toml"), config.to_toml().unwrap()).unwrap();
+    let run = |line: &str, code| {
+        command::json(command::dancu(line.split(' ')).arg("--json").current_dir(&fixture), code)
+    };
+    run("restore backup --key backup.key --config node.toml", 0);
+    let cluster = serving(config.data_dir).await;
+    let at = format!("-e {}", cluster.fleet.nodes[0].client_address());
+    run(&format!("audit fetch backup --key backup.key {at}"), 1);
+    let find = format!("audit find --limit 1 --from 2026-12-31T14:53:36Z --until 2026-12-31T14:53:37Z {at}");
+    eventually("the search to report the loss", TIMEOUT, async || {
+        let is_loss = |gap: &Value| gap["until_position"] == 8918 && gap["unavailable"] != true;
+        run(&find, 0)["coverage"][0]["gaps"].as_array()?.iter().any(is_loss).then_some(())
+    })
+    .await;
+}
+
 /// Overwrites bytes of a file.
 fn overwrite(file: &Path, offset: usize, bytes: &[u8]) {
     let mut content = std::fs::read(file).unwrap();

@@ -48,7 +48,8 @@ pub(super) fn gap(replica: &Replica, node_id: u64, records: Range<u64>) -> Resul
     let (first, last) =
         (entry(records.start)?.filter(|it| it.first <= records.start), entry(records.end - 1)?);
     // A restore or a recovery has reported the loss of records from before it.
-    let is_lost = replica.calls.me().lineage.forks.iter().flat_map(|fork| &fork.audit_gaps).any(|lost| {
+    let me = replica.calls.me();
+    let lost = me.lineage.forks.iter().flat_map(|fork| &fork.audit_gaps).find(|lost| {
         let reaches = lost.open_ended && last.as_ref().is_some_and(|it| it.dated_ms <= lost.until_ms);
         lost.node_id == node_id
             && lost.from_position <= records.start
@@ -58,9 +59,12 @@ pub(super) fn gap(replica: &Replica, node_id: u64, records: Range<u64>) -> Resul
         node_id,
         from_position: records.start,
         until_position: records.end,
-        from_ms: first.map_or(0, |entry| entry.from_ms),
-        until_ms: last.map_or(0, |entry| entry.until_ms.max(entry.dated_ms)),
-        unavailable: !is_lost,
+        from_ms: first.map(|entry| entry.from_ms).or(lost.map(|lost| lost.from_ms)).unwrap_or(0),
+        until_ms: last
+            .map(|entry| entry.until_ms.max(entry.dated_ms))
+            .or(lost.map(|lost| lost.until_ms))
+            .unwrap_or(0),
+        unavailable: lost.is_none(),
         ..AuditGap::default()
     })
 }

@@ -248,6 +248,10 @@ async fn fetch_copy(
             return Ok(());
         }
         let excerpt = replica.calls.read_audit_excerpt(central, node_id, from, CHUNK_TIMEOUT).await?;
+        if own.size == 0 && excerpt.first > theirs.first {
+            // A copy that began after them would take them for expired, and the catalog might then skip them.
+            return Err(format!("that node cannot read the first records of log {node_id}").into());
+        }
         let (key, copies) =
             (replica.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key, audit.clone());
         audit::blocking(move || copies.extend_copy(node_id, &excerpt, theirs.size, &key)).await??;

@@ -1,16 +1,19 @@
 //! Builds missing segments from records that an operator sends with `dancu audit fetch`.
 //!
 //! Nodes cannot read a backup, because they lack its private key. The operator's command therefore asks what is missing, and sends it.
-//! It needs no trust: a segment is kept only if it has the root of a catalog entry, or of a former member's committed checkpoint.
+//! It needs no trust: a segment is kept only if it has the root of a catalog entry, of a former member's committed checkpoint, or of the
+//! hashes that this node has stored for a hole in a tail.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use dancu_proto::WRITE_LOG;
 use dancu_proto::cluster::{SupplyAuditRecordsRequest, SupplyAuditRecordsResponse};
 use dancu_proto::store::{AuditCatalogEntry, AuditExcerpt};
 use dancu_store::audit::sealed::Builder;
-use dancu_store::audit::{self, Audit, AuditError};
+use dancu_store::audit::{self, Audit, AuditError, Segments};
 use dancu_store::storage::ranges::Ranges;
 use prost::Message;
 
@@ -27,8 +30,21 @@ pub type Supplied = tokio::sync::Mutex<Option<Builder>>;
 struct Lacking {
     node_id: u64,
     records: Ranges,
-    /// The signed records of a former member that follow the catalog.
-    unsealed: Option<AuditCatalogEntry>,
+    /// The records after the catalog that can be verified: the holes in the tail, and then those that a former member has signed.
+    unsealed: Vec<AuditCatalogEntry>,
+}
+
+fn uncataloged(node_id: u64, Range { start: first, end }: Range<u64>, root: Bytes) -> AuditCatalogEntry {
+    AuditCatalogEntry { node_id, first, end, root, bytes: u64::MAX, ..AuditCatalogEntry::default() }
+}
+
+/// The holes in a tail whose hashes have survived. Blocks.
+fn verifiable(node_id: u64, log: &Segments, holes: &Ranges) -> Vec<AuditCatalogEntry> {
+    let entry = |hole: Range<u64>| {
+        let root = log.tree.frontier(hole.end).ok()?.root();
+        Some(uncataloged(node_id, hole, root.to_vec().into()))
+    };
+    holes.iter().filter_map(entry).collect()
 }
 
 async fn lacking(replica: &Replica, audit: &Arc<Audit>) -> Result<Vec<Lacking>, Error> {
@@ -39,22 +55,28 @@ async fn lacking(replica: &Replica, audit: &Arc<Audit>) -> Result<Vec<Lacking>, 
     for node_id in logs.into_iter().filter(|node_id| *node_id != WRITE_LOG) {
         let (audit, head) = (audit.clone(), catalog.head(node_id));
         let log = audit::blocking(move || audit.segments_of(node_id).ok().flatten()).await?;
-        let held = log.map(|log| log.held().with(&log.sealed().held())).unwrap_or_default();
+        let held = log.as_ref().map(|log| log.held().with(&log.sealed().held())).unwrap_or_default();
+        // This node's copy may end before a hole in another one.
+        let listings =
+            leader::others(&replica.raft).filter_map(|(it, _)| replica.transfers.listing(it.node_id));
+        let own = log.as_ref().map(|log| catalog.missing(node_id, log)).unwrap_or_default();
+        let holes = listings.fold(own, |all, listing| all.with(&listing.missing(node_id)));
+        let holes = holes.without(&held).without(&(0..head.end).into());
+        let mut unsealed = Vec::new();
+        if let Some(log) = log.filter(|_| !holes.is_empty()) {
+            let holes = holes.clone().within(&(0..log.size()).into());
+            unsealed = audit::blocking(move || verifiable(node_id, &log, &holes)).await?;
+        }
         let signed =
             replica.state.audit_checkpoint(node_id)?.filter(|_| !leader::is_member(&replica.raft, node_id));
         // Without a catalog, it is unknown where the log starts.
         let first = if head.end > 0 { head.end } else { held.next(0).map_or(0, |held| held.start) };
-        let unsealed = signed.filter(|signed| signed.size > first).map(|signed| AuditCatalogEntry {
-            node_id,
-            first,
-            end: signed.size,
-            root: signed.root,
-            bytes: u64::MAX,
-            ..AuditCatalogEntry::default()
-        });
+        unsealed.extend(
+            signed.filter(|it| it.size > first).map(|it| uncataloged(node_id, first..it.size, it.root)),
+        );
         let wanted: Ranges =
             unsealed.iter().map(|it| it.first..it.end).chain(std::iter::once(head.first..head.end)).collect();
-        all.push(Lacking { node_id, records: wanted.without(&held), unsealed });
+        all.push(Lacking { node_id, records: wanted.without(&held).with(&holes), unsealed });
     }
     Ok(all)
 }
@@ -68,8 +90,9 @@ fn next_entry(
     for log in lacking.iter().filter(|log| log.node_id >= node_id) {
         let mut from = if log.node_id == node_id { position } else { 0 };
         while let Some(missing) = log.records.next(from) {
-            let entry =
-                replica.state.audit_entry(log.node_id, missing.start)?.or_else(|| log.unsealed.clone());
+            let unsealed =
+                || log.unsealed.iter().find(|it| (it.first..it.end).contains(&missing.start)).cloned();
+            let entry = replica.state.audit_entry(log.node_id, missing.start)?.or_else(unsealed);
             match entry.filter(|entry| missing.start < entry.end) {
                 Some(entry) if entry.first < missing.end => return Ok(Some(entry)),
                 // The catalog skips these records.
