@@ -251,9 +251,83 @@ async fn cluster_backup_repairs_a_tail_that_every_node_has_lost() {
     })
     .await;
     cluster.restart(0).await;
-    for (i, expected) in [(0, 1), (2, 0)] {
-        let fetch = || command::run(["audit", "fetch", to, "--key", key, "-e", &addresses[i]]).0;
-        eventually("the result of the fetch", TIMEOUT, async || (fetch() == expected).then_some(())).await;
-    }
+    eventually("the fetch to repair the log", TIMEOUT, async || {
+        (command::run(["audit", "fetch", to, "--key", key, "-e", &addresses[2]]).0 == 0).then_some(())
+    })
+    .await;
     all_list(7).await;
+}
+
+/// Waits until a voter lists this many reads of person 1, and reports that it lacks exactly these records of the province's log.
+async fn lists_all_but(address: &str, count: usize, lost: (u64, u64)) {
+    let request = AccessHistoryRequest { key: Some(api::by_uid(1)), ..Default::default() };
+    eventually(&format!("{count} reads, and a gap at {lost:?}"), TIMEOUT * 2, async || {
+        let coverage = api::audit(address).access_history(request.clone()).await.ok()?.into_inner().coverage;
+        let gaps = coverage.into_iter().find(|log| log.node_id == 2)?.gaps;
+        let is_reported = gaps.iter().map(|gap| (gap.from_position, gap.until_position)).eq([lost]);
+        (is_reported && history(address, 1).await?.len() == count).then_some(())
+    })
+    .await;
+}
+
+/// A province answers reads while the voter is down. Both then lose the start of its log, of which the backup has only a part.
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_backup_and_copies_continue_after_records_that_are_lost_everywhere() {
+    let folder = tempfile::tempdir().unwrap();
+    let paths = ["backup", "backup.key"].map(|name| folder.path().join(name));
+    let [to, key] = paths.each_ref().map(|path| path.to_str().unwrap());
+    std::fs::create_dir(to).unwrap();
+    let public = run(&["backup", "key", key])["public_key"].as_str().map(str::to_owned);
+    let mut cluster = Cluster::start_with(1, 1, |settings| {
+        settings.audit.checkpoint_interval_ms = 500;
+        settings.backup =
+            BackupConfig { to: Some(to.to_owned()), key: public, log_every_ms: 1000, ..Default::default() };
+    })
+    .await;
+    let [voter, province] = [0, 1].map(|i| cluster.node(i).client_address());
+    api::registry(&voter).create_person(api::create("add", citizen(1))).await.unwrap();
+    let revision = cluster.status(0).await.revision;
+    let has_person = async || (cluster.status(1).await.revision >= revision).then_some(());
+    eventually("the province to know the person", TIMEOUT, has_person).await;
+    let reads = async |group, count| assert_eq!(read(province.clone(), group, 1, count).await.len(), count);
+    reads(1, 5).await;
+    run(&["audit", "checkpoint", "-e", &province]);
+    archived(to).await;
+    archived(to).await;
+
+    cluster.node(0).kill().unwrap();
+    reads(2, 3).await;
+    for i in 0..2 {
+        let log = dancu::audit::folder(&cluster.node(i).config().data_dir, 2);
+        std::fs::remove_file(log.join(dancu::audit::log::segments::name(0))).unwrap();
+    }
+    reads(3, 2).await;
+    cluster.node(1).kill().unwrap();
+    for i in 0..2 {
+        cluster.restart(i).await;
+    }
+    lists_all_but(&voter, 2, (0, 8)).await;
+    eventually("the fetch of the first reads", TIMEOUT, async || {
+        let mut fetch = command::dancu(["audit", "fetch", to, "--key", key, "-e", &voter, "--json"]);
+        (command::json(&mut fetch, 1)["missing_records"] == 3).then_some(())
+    })
+    .await;
+    lists_all_but(&voter, 7, (5, 8)).await;
+
+    // This time, only the province loses records, which the voter has never had.
+    cluster.node(0).kill().unwrap();
+    reads(4, 2).await;
+    let log = dancu::audit::folder(&cluster.node(1).config().data_dir, 2);
+    std::fs::remove_file(log.join(dancu::audit::log::segments::name(8))).unwrap();
+    reads(5, 4).await;
+    cluster.restart(0).await;
+    let is_copied = async || history(&voter, 1).await.filter(|reads| reads.len() == 11);
+    eventually("the copy to continue", TIMEOUT * 2, is_copied).await;
+    archived(to).await;
+    let scratch = folder.path().to_str().unwrap();
+    let mut drill =
+        command::dancu(["backup", "drill", to, "--key", key, "-e", &voter, "--scratch", scratch, "--json"]);
+    let missing = command::json(&mut drill, 1)["audit_trail"]["missing"].clone();
+    let positions = |gap: &Value| ["from_position", "until_position"].map(|it| gap[it].as_u64().unwrap());
+    assert!(missing.as_array().unwrap().iter().map(positions).eq([[5, 8], [10, 12]]), "{missing}");
 }

@@ -21,7 +21,8 @@ pub fn as_json(trail: &TrailReport) -> Value {
 
 /// Says how much the audit trail has.
 pub fn summary(trail: &TrailReport) -> String {
-    let (records, logs) = (grouped(trail.records()), trail.logs.len().to_string());
+    let logs = trail.logs.chunk_by(|one, next| one.node_id == next.node_id).count();
+    let (records, logs) = (grouped(trail.records()), logs.to_string());
     match trail.newest_ms {
         _ if trail.is_absent() => tr(m::BACKUP_TRAIL_ABSENT).to_owned(),
         Some(at_ms) => localize(m::BackupTrailSummary { records, logs, time: time::local(at_ms) }),

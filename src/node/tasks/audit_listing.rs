@@ -75,10 +75,15 @@ impl Catalog {
         self.heads.get(&node_id).cloned().unwrap_or_default()
     }
 
-    /// The first record of a log that this node must have. Only voters get back records from before their oldest file.
+    /// True if the catalog says where a log starts. Otherwise, only its copies do.
+    pub fn knows_start(&self, node_id: u64) -> bool {
+        self.heads.get(&node_id).is_some_and(|head| head.end > 0 || head.starts_at_zero)
+    }
+
+    /// The first record of a log that this node must have. A node that does not vote may have expired records on its own.
     pub fn first(&self, node_id: u64, log: &Segments) -> u64 {
         let head = self.head(node_id);
-        if head.end > 0 && self.is_central {
+        if self.knows_start(node_id) && self.is_central {
             head.first
         } else {
             log.first().max(head.first).max(head.expired)

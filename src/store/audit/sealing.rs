@@ -2,16 +2,17 @@
 //!
 //! Every step leaves a valid log, and none is remembered. A log that an earlier release wrote is just a very long tail, so its
 //! migration is the same work, and continues after any interruption. The tail keeps a record until a sealed segment on this node has it,
-//! or the catalog says that it has expired.
+//! or the catalog says that it has expired. That includes damaged records, because their bytes may be the only ones.
 
+use std::ops::Range;
 use std::sync::Arc;
 
-use dancu_proto::store::{AuditCatalogEntry, AuditCatalogHead, SealAuditSegment};
+use dancu_proto::store::{AuditCatalogEntry, AuditCatalogHead, AuditExcerpt, SealAuditSegment};
 
 use super::log::segments::Segments;
 use super::merkle::{self, Frontier};
 use super::sealed::Builder;
-use super::{Audit, AuditError, Owner, record};
+use super::{Audit, AuditError, Owner, excerpt, record};
 use crate::storage::ranges::Ranges;
 
 /// A segment covers at most this period, and is sealed at its end. Retention is therefore late by at most two of them.
@@ -20,13 +21,16 @@ const PERIOD_MS: u64 = 86_400_000;
 /// A record that is further in the future says nothing about the time.
 const CLOCK_TOLERANCE_MS: u64 = 3_600_000;
 
+/// A record's time is taken before it gets its position, so it may precede that of earlier records by this much.
+const DISORDER_MS: u64 = 60_000;
+
 /// The bytes of records that are read at once.
 const STEP_BYTES: usize = 1 << 20;
 
 /// The records from which the next segment of a log may be made.
 #[derive(Clone, Debug)]
 pub struct Unsealed {
-    pub records: std::ops::Range<u64>,
+    pub records: Range<u64>,
     /// True to seal them even if they are few and recent.
     pub is_urgent: bool,
     /// The time, by the voters' clocks.
@@ -91,6 +95,32 @@ impl Audit {
         Ok(Some(SealAuditSegment { entry: Some(entry), frontier: tree.to_bytes(), after: head.end }))
     }
 
+    /// The entry for records that no node can read, and that are from within `period`. `next` is the excerpt that follows them, and
+    /// `key` its only accepted signer. Blocks.
+    ///
+    /// # Errors
+    /// `Closed` if the excerpt is invalid or starts elsewhere.
+    #[doc(hidden)]
+    pub fn hole(
+        &self,
+        node_id: u64,
+        Range { start: first, end }: Range<u64>,
+        period: Range<u64>,
+        (next, key): (&AuditExcerpt, &[u8]),
+    ) -> Result<SealAuditSegment, AuditError> {
+        let owner = Owner { node_id, ..self.owner.clone() };
+        let next_ms = excerpt::verify(next, &owner, key, &Frontier::default())
+            .map_err(|bad| AuditError::Closed(bad.to_string()))?
+            .from_ms;
+        let tree = Frontier::read(end, &next.frontier).filter(|_| next.first == end);
+        let tree = tree.ok_or_else(|| AuditError::Closed(format!("the source lacks record {end}")))?;
+        let until_ms = if next_ms > period.start { next_ms.saturating_add(DISORDER_MS) } else { u64::MAX };
+        let (from_ms, until_ms, root) = (period.start, until_ms.min(period.end), tree.root().to_vec().into());
+        let entry =
+            AuditCatalogEntry { node_id, first, end, root, bytes: u64::MAX, from_ms, until_ms, dated_ms: 0 };
+        Ok(SealAuditSegment { entry: Some(entry), frontier: tree.to_bytes(), after: first })
+    }
+
     /// Starts to build a segment. If `public_key` is not empty, it is the only accepted signer of checkpoints. Blocks.
     ///
     /// # Errors
@@ -144,7 +174,13 @@ impl Audit {
         let log = self.existing(node_id)?;
         log.sealed().remove_obsolete(expired)?;
         let sealed = log.sealed().held();
-        let redundant = sealed.clone().with(&Ranges::from(0..expired)).next_absent(log.tail_first());
+        let (replaced, damaged) = (sealed.clone().with(&Ranges::from(0..expired)), log.damaged());
+        let mut redundant = replaced.next_absent(log.tail_first());
+        while damaged.contains(redundant)
+            && let Some(end) = log.vanished_until(redundant).filter(|end| *end <= head.end)
+        {
+            redundant = replaced.next_absent(end);
+        }
         let is_own = node_id == self.owner.node_id;
         if !is_own && redundant >= log.size() && head.end.max(sealed.end()) > log.size() {
             let after = match sealed.end() {
@@ -154,7 +190,8 @@ impl Audit {
             return after.map_or(Ok(()), |after| self.archive.restart_tail(node_id, log.size(), &after));
         }
         let redundant = redundant.min(log.size());
-        if log.files().last().is_some_and(|last| last.first < redundant) {
+        // Records that are appended after a damaged one could not be read.
+        if log.files().last().is_some_and(|last| last.first < redundant.max(damaged.end()).min(log.size())) {
             if is_own { self.log()?.roll() } else { self.archive.roll(node_id) }?;
         }
         if log.drop_tail_before(redundant)? {

@@ -101,6 +101,18 @@ impl Site {
         .await;
     }
 
+    /// Deletes the oldest segment of the province, which must not take it for expired.
+    pub async fn delete_oldest_segment(&mut self) {
+        let node = self.with_role(Role::Provincial)[0];
+        self.fleet.nodes[node].kill().unwrap();
+        let files = audit_files(&self.config(node).data_dir);
+        let (_, oldest) = files.iter().find(|(_, path)| has_extension(path, "sealed")).unwrap();
+        std::fs::remove_file(oldest).unwrap();
+        self.restart(node).await;
+        until(async || oldest.exists().then_some(()).ok_or(format!("n{node} does not fetch {oldest:?}")))
+            .await;
+    }
+
     /// Runs a node with a clock that is wrong by more than the retention period, until it has sealed a segment.
     pub async fn skew_clock(&mut self) {
         let node = *self.members.choose(&mut self.rng).unwrap();

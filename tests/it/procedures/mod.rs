@@ -125,3 +125,8 @@ async fn random_procedures_keep_production_and_its_data() {
         operate(&procedures, rng).await;
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn province_fetches_its_lost_oldest_segment() {
+    Site::start(ChaCha8Rng::seed_from_u64(0)).await.delete_oldest_segment().await;
+}

@@ -1,6 +1,8 @@
 //! Builds a missing segment. Its records come from this node's tail if possible, then from the other voters, and only then over the link
 //! of the province that wrote them. Those of the write log come from the replicated state.
 
+use std::time::Duration;
+
 use dancu_proto::WRITE_LOG;
 use dancu_proto::cluster::Member;
 use dancu_proto::store::{AuditCatalogEntry, AuditExcerpt};
@@ -8,7 +10,7 @@ use dancu_store::audit::Segments;
 use dancu_store::storage::ranges::Ranges;
 use tokio::time::Instant;
 
-use super::{Round, Task};
+use super::{RETRY_INTERVAL, Round, Task};
 use crate::raft::error::Error;
 use crate::raft::replica::Replica;
 use crate::tasks::audit_fetch::CHUNK_TIMEOUT;
@@ -18,8 +20,11 @@ use crate::tasks::write_log;
 /// The bytes of records that are read from this node's disk in one step.
 const STEP_BYTES: usize = 1 << 20;
 
+/// The pause before the records of a hole are requested again. A province cannot tell whether they have turned up, and has a thin link.
+const HOLE_RETRY_INTERVAL: Duration = Duration::from_mins(10);
+
 /// Where records can be read.
-enum Source {
+pub(super) enum Source {
     Local,
     State,
     Peer(Member),
@@ -28,7 +33,7 @@ enum Source {
 /// Sources in the order of preference, each with the records that it has.
 type Sources = [(Source, Ranges)];
 
-fn available(sources: &Sources) -> Ranges {
+pub(super) fn available(sources: &Sources) -> Ranges {
     sources.iter().fold(Ranges::default(), |all, (_, held)| all.with(held))
 }
 
@@ -60,7 +65,15 @@ impl Task {
         log: &Segments,
     ) -> Result<bool, Error> {
         let (replica, mut wanted) = (round.replica, round.catalog.unbuilt(node_id, log));
-        if let Some((_, postponed)) = self.postponed.get(&node_id) {
+        // A node that does not vote applies its own retention period. It has lost the segment before its oldest one if that is not due.
+        if let Some(last) = log.first().checked_sub(1).filter(|_| !is_central(replica))
+            && let Some(entry) = replica.state.audit_entry(node_id, last)?
+            && entry.first <= last
+            && !self.is_due(replica, &entry)
+        {
+            wanted.insert(entry.first..entry.end);
+        }
+        for (_, postponed, _) in self.postponed.iter().filter(|(log, ..)| *log == node_id) {
             wanted = wanted.without(postponed);
         }
         if wanted.is_empty() {
@@ -93,17 +106,16 @@ impl Task {
             entry = first_buildable(replica, node_id, &wanted, &sources)?;
         }
         let Some(entry) = entry else {
-            self.postpone(node_id, &wanted);
+            self.postponed.push((node_id, wanted, Instant::now() + RETRY_INTERVAL));
             return Ok(false);
         };
         let built = self.build_from_any(replica, &entry, &sources).await;
-        built.inspect_err(|_| self.postpone(node_id, &(entry.first..entry.end).into())).map(|()| true)
-    }
-
-    fn postpone(&mut self, node_id: u64, records: &Ranges) {
-        let (_, postponed) =
-            self.postponed.entry(node_id).or_insert_with(|| (Instant::now(), Ranges::default()));
-        records.iter().for_each(|range| postponed.insert(range));
+        if built.is_err() {
+            let is_costly = entry.bytes == u64::MAX && !is_central(replica);
+            let pause = if is_costly { HOLE_RETRY_INTERVAL } else { RETRY_INTERVAL };
+            self.postponed.push((node_id, (entry.first..entry.end).into(), Instant::now() + pause));
+        }
+        built.map(|()| true)
     }
 
     /// Builds a segment. After a failure, tries again without the first source, which may have wrong or damaged records.
@@ -145,7 +157,7 @@ impl Task {
         self.step(move |audit| audit.install_segment(builder)).await
     }
 
-    async fn read(
+    pub(super) async fn read(
         &mut self,
         replica: &Replica,
         source: &Source,

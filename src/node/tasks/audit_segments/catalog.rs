@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use dancu_proto::WRITE_LOG;
 use dancu_proto::store::command::Op;
-use dancu_proto::store::{AuditCatalogHead, Command, ExpireAuditSegments};
+use dancu_proto::store::{
+    AuditCatalogEntry, AuditCatalogHead, Command, ExpireAuditSegments, SealAuditSegment,
+};
 use dancu_store::audit::Segments;
 use dancu_store::audit::sealing::Unsealed;
 use tokio::time::Instant;
@@ -13,10 +15,21 @@ use tokio::time::Instant;
 use super::{Round, Task};
 use crate::raft::error::Error;
 use crate::raft::leader;
+use crate::raft::replica::Replica;
 use crate::tasks::retention;
 
 /// Timeout for the cluster to accept an entry.
 const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Proposes an entry. Returns true if this node has applied the command, so that it does not propose the entry again.
+pub(super) async fn submit(replica: &Replica, seal: SealAuditSegment) -> bool {
+    let (op, deadline) = (Some(Op::SealAuditSegment(seal.into())), Instant::now() + TIMEOUT);
+    if let Err(error) = replica.write(Command { op, ..Command::default() }, deadline).await {
+        tracing::debug!(%error, "sealing a segment of the audit trail failed; it will be retried");
+        return false;
+    }
+    replica.pass(deadline).await.is_ok()
+}
 
 impl Round<'_> {
     /// True if it is certain that no other voter has any of these records.
@@ -25,11 +38,13 @@ impl Round<'_> {
             && self.held_by_voters(node_id).within(&records.into()).is_empty()
     }
 
-    /// The records that this node may propose to seal next. `signed` is the size of its last checkpoint of the log.
+    /// The records that this node may propose to seal next. `signed` is the size of its last checkpoint of the log, and `hole` the
+    /// position of the next hole.
     fn unsealed(
         &self,
         (node_id, head): (u64, &AuditCatalogHead),
         (log, signed): (&Segments, u64),
+        hole: Option<u64>,
         now_ms: u64,
     ) -> Result<Option<Unsealed>, Error> {
         let (held, size) = (log.held(), log.size());
@@ -44,15 +59,19 @@ impl Round<'_> {
         }
         let from = head.end.max(head.expired);
         let Some(next) = held.next(from) else { return Ok(None) };
-        // Records are skipped only if they are gone for good. Those that are damaged may be repaired, and a member may send its own again.
+        // Only records that an earlier release has expired are skipped.
         let may_skip = || {
             node_id != WRITE_LOG
-                && (head.end == 0 || !is_member)
+                && !self.catalog.knows_start(node_id)
                 && log.damaged().within(&(from..next.start).into()).is_empty()
                 && self.no_voter_has(node_id, from..next.start)
         };
         if next.start > from && !may_skip() {
             return Ok(None);
+        }
+        if hole == Some(next.end) {
+            // Their checkpoint lies beyond the hole.
+            return Ok(Some(Unsealed { records: next, is_urgent: true, now_ms }));
         }
         let records = next.start..if is_member { next.end.min(signed) } else { next.end };
         // A voter that lacks some of them can fetch them once they are sealed.
@@ -73,22 +92,28 @@ impl Task {
             Ok(audit.segments_of(node_id)?.zip(audit.extent(node_id)))
         };
         let Some((log, extent)) = self.step(open).await? else { return Ok(false) };
-        let Some(unsealed) = round.unsealed((node_id, &head), (&log, extent.signed), now_ms)? else {
+        let seal = match self.find_hole(round, node_id, &log).await? {
+            Some(hole) if hole.is_next => Some(self.describe_hole(round, node_id, hole, now_ms).await?),
+            hole => {
+                let hole = hole.map(|hole| hole.records.start);
+                match round.unsealed((node_id, &head), (&log, extent.signed), hole, now_ms)? {
+                    Some(unsealed) => {
+                        self.step(move |audit| audit.next_segment(node_id, &head, unsealed)).await?
+                    }
+                    None => None,
+                }
+            }
+        };
+        let Some(seal) = seal else {
+            let has_start = node_id != WRITE_LOG && extent.first == 0 && extent.signed > 0;
+            if has_start && !round.catalog.knows_start(node_id) && replica.leads() {
+                let entry = Some(AuditCatalogEntry { node_id, ..AuditCatalogEntry::default() });
+                submit(replica, SealAuditSegment { entry, ..SealAuditSegment::default() }).await;
+            }
             return Ok(false);
         };
-        let Some(seal) = self.step(move |audit| audit.next_segment(node_id, &head, unsealed)).await? else {
-            return Ok(false);
-        };
-        let (end, op) =
-            (seal.entry.as_ref().map_or(0, |entry| entry.end), Some(Op::SealAuditSegment(seal.into())));
-        let deadline = Instant::now() + TIMEOUT;
-        if let Err(error) = replica.write(Command { op, ..Command::default() }, deadline).await {
-            tracing::debug!(%error, "sealing a segment of the audit trail failed; it will be retried");
-            return Ok(false);
-        }
-        // The next round must see the entry, or it would propose it again.
-        let is_applied = replica.pass(deadline).await.is_ok();
-        Ok(is_applied && replica.state.audit_entry(node_id, end.saturating_sub(1))?.is_some())
+        let last = seal.entry.as_ref().map_or(0, |entry| entry.end.saturating_sub(1));
+        Ok(submit(replica, seal).await && replica.state.audit_entry(node_id, last)?.is_some())
     }
 
     /// On the leader, proposes the deletion of entries that are older than the longest retention period among the voters. Returns true

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `build` | finding the sources of a missing segment, and building it |
 //! | `catalog` | proposing new entries, and the expiry of old ones |
+//! | `holes` | finding unsealed records that every node has lost |
 //! | `scrub` | reading the files, so that damage is found before a search needs them |
 //! | `supply` | building segments from records that an operator sends |
 //! | `tail` | fetching a damaged tail again |
@@ -16,6 +17,7 @@
 
 mod build;
 mod catalog;
+mod holes;
 mod scrub;
 pub(crate) mod supply;
 mod tail;
@@ -27,6 +29,7 @@ use std::time::Duration;
 use dancu_domain::level::VERSION_6;
 use dancu_proto::WRITE_LOG;
 use dancu_proto::cluster::Member;
+use dancu_proto::store::AuditCatalogEntry;
 use dancu_runtime::background::{self, Pace};
 use dancu_runtime::config::NodeConfig;
 use dancu_store::audit::{Audit, AuditError, Segments};
@@ -53,7 +56,8 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
         audit,
         retention_ms: config.audit.retention_days * 86_400_000,
         pace: Pace::default(),
-        postponed: BTreeMap::new(),
+        postponed: Vec::new(),
+        stalled: BTreeMap::new(),
         scrub: Scrub::new(config.storage.scrub_mb_per_second),
         last_error: String::new(),
     };
@@ -65,8 +69,10 @@ struct Task {
     /// This node's setting; 0 retains everything.
     retention_ms: u64,
     pace: Pace,
-    /// For each log, the records that could not be built recently, and since when.
-    postponed: BTreeMap<u64, (Instant, Ranges)>,
+    /// The records that could not be built recently, each with their log and the time of the next attempt.
+    postponed: Vec<(u64, Ranges, Instant)>,
+    /// For each log, the first record that exists but that no voter has, and since when.
+    stalled: BTreeMap<u64, (u64, Instant)>,
     scrub: Scrub,
     /// Kept so that an error is logged once, and not every second.
     last_error: String,
@@ -87,10 +93,16 @@ impl Round<'_> {
         listings.fold(Ranges::default(), |all, listing| all.with(&listing.held(node_id)))
     }
 
+    /// Another member, unless it votes.
+    fn non_voter(&self, node_id: u64) -> Option<Member> {
+        leader::others(&self.replica.raft)
+            .find(|(it, votes)| it.node_id == node_id && !votes)
+            .map(|(it, _)| it)
+    }
+
     /// The node that wrote a log, with the records that it can send, if it is a member that does not vote and responds.
     async fn writer(&self, node_id: u64) -> Option<(Member, Ranges)> {
-        let (writer, _) =
-            leader::others(&self.replica.raft).find(|(it, votes)| it.node_id == node_id && !votes)?;
+        let writer = self.non_voter(node_id)?;
         let held = self.replica.transfers.list(self.replica, &writer).await?.held(node_id);
         Some((writer, held))
     }
@@ -144,7 +156,7 @@ impl Task {
             logs.extend(self.step(|audit| Ok(audit.archive().nodes()?)).await?);
             logs.extend(round.catalog.heads.keys());
         }
-        self.postponed.retain(|_, (since, _)| since.elapsed() < RETRY_INTERVAL);
+        self.postponed.retain(|(.., until)| Instant::now() < *until);
         let mut has_more = false;
         for node_id in logs.iter().copied() {
             // One unusable log must not stop the others.
@@ -185,6 +197,12 @@ impl Task {
         Ok(built? || (is_central(replica) && self.propose(round, node_id).await?))
     }
 
+    /// True if a segment is older than this node's own retention period.
+    fn is_due(&self, replica: &Replica, entry: &AuditCatalogEntry) -> bool {
+        self.retention_ms > 0
+            && entry.dated_ms < replica.state.applied().time_ms.saturating_sub(self.retention_ms)
+    }
+
     /// The position before which this node deletes a log's records. A node that does not vote applies its own retention period too, to
     /// one segment at a time, once every voter has fetched it.
     fn expired(&self, round: &Round<'_>, node_id: u64, log: &Segments) -> Result<u64, Error> {
@@ -193,11 +211,10 @@ impl Task {
             return Ok(expired);
         }
         let voters: Vec<u64> = round.voters.iter().map(|(voter, _)| voter.node_id).collect();
-        let before_ms = replica.state.applied().time_ms.saturating_sub(self.retention_ms);
         let mut from = log.first();
         // A file of the tail may reach into the next segment.
         for entry in replica.state.audit_entries(node_id, from, 2)? {
-            if entry.dated_ms < before_ms && entry.end <= self.audit.fetched_by_all(&voters) {
+            if self.is_due(replica, &entry) && entry.end <= self.audit.fetched_by_all(&voters) {
                 from = entry.end;
             }
         }

@@ -1,22 +1,21 @@
 //! Builds missing segments from records that an operator sends with `dancu audit fetch`.
 //!
 //! Nodes cannot read a backup, because they lack its private key. The operator's command therefore asks what is missing, and sends it.
-//! It needs no trust: a segment is kept only if it has the root of a catalog entry, of a former member's committed checkpoint, or of the
-//! hashes that this node has stored for a hole in a tail.
+//! It needs no trust: a segment is kept only if it has the root of a catalog entry, or of a former member's committed checkpoint. If
+//! the backup has only the beginning of a segment, its entry is split at the last checkpoint in that part.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use dancu_proto::WRITE_LOG;
 use dancu_proto::cluster::{SupplyAuditRecordsRequest, SupplyAuditRecordsResponse};
-use dancu_proto::store::{AuditCatalogEntry, AuditExcerpt};
+use dancu_proto::store::{AuditCatalogEntry, AuditExcerpt, SealAuditSegment};
 use dancu_store::audit::sealed::Builder;
-use dancu_store::audit::{self, Audit, AuditError, Segments};
+use dancu_store::audit::{self, Audit, AuditError};
 use dancu_store::storage::ranges::Ranges;
 use prost::Message;
 
+use super::catalog;
 use crate::raft::error::Error;
 use crate::raft::leader;
 use crate::raft::node::Node;
@@ -30,21 +29,8 @@ pub type Supplied = tokio::sync::Mutex<Option<Builder>>;
 struct Lacking {
     node_id: u64,
     records: Ranges,
-    /// The records after the catalog that can be verified: the holes in the tail, and then those that a former member has signed.
-    unsealed: Vec<AuditCatalogEntry>,
-}
-
-fn uncataloged(node_id: u64, Range { start: first, end }: Range<u64>, root: Bytes) -> AuditCatalogEntry {
-    AuditCatalogEntry { node_id, first, end, root, bytes: u64::MAX, ..AuditCatalogEntry::default() }
-}
-
-/// The holes in a tail whose hashes have survived. Blocks.
-fn verifiable(node_id: u64, log: &Segments, holes: &Ranges) -> Vec<AuditCatalogEntry> {
-    let entry = |hole: Range<u64>| {
-        let root = log.tree.frontier(hole.end).ok()?.root();
-        Some(uncataloged(node_id, hole, root.to_vec().into()))
-    };
-    holes.iter().filter_map(entry).collect()
+    /// The records after the catalog that a former member has signed.
+    unsealed: Option<AuditCatalogEntry>,
 }
 
 async fn lacking(replica: &Replica, audit: &Arc<Audit>) -> Result<Vec<Lacking>, Error> {
@@ -62,18 +48,19 @@ async fn lacking(replica: &Replica, audit: &Arc<Audit>) -> Result<Vec<Lacking>, 
         let own = log.as_ref().map(|log| catalog.missing(node_id, log)).unwrap_or_default();
         let holes = listings.fold(own, |all, listing| all.with(&listing.missing(node_id)));
         let holes = holes.without(&held).without(&(0..head.end).into());
-        let mut unsealed = Vec::new();
-        if let Some(log) = log.filter(|_| !holes.is_empty()) {
-            let holes = holes.clone().within(&(0..log.size()).into());
-            unsealed = audit::blocking(move || verifiable(node_id, &log, &holes)).await?;
-        }
         let signed =
             replica.state.audit_checkpoint(node_id)?.filter(|_| !leader::is_member(&replica.raft, node_id));
         // Without a catalog, it is unknown where the log starts.
-        let first = if head.end > 0 { head.end } else { held.next(0).map_or(0, |held| held.start) };
-        unsealed.extend(
-            signed.filter(|it| it.size > first).map(|it| uncataloged(node_id, first..it.size, it.root)),
-        );
+        let first =
+            if catalog.knows_start(node_id) { head.end } else { held.next(0).map_or(0, |held| held.start) };
+        let unsealed = signed.filter(|it| it.size > first).map(|it| AuditCatalogEntry {
+            node_id,
+            first,
+            end: it.size,
+            root: it.root,
+            bytes: u64::MAX,
+            ..Default::default()
+        });
         let wanted: Ranges =
             unsealed.iter().map(|it| it.first..it.end).chain(std::iter::once(head.first..head.end)).collect();
         all.push(Lacking { node_id, records: wanted.without(&held).with(&holes), unsealed });
@@ -90,12 +77,11 @@ fn next_entry(
     for log in lacking.iter().filter(|log| log.node_id >= node_id) {
         let mut from = if log.node_id == node_id { position } else { 0 };
         while let Some(missing) = log.records.next(from) {
-            let unsealed =
-                || log.unsealed.iter().find(|it| (it.first..it.end).contains(&missing.start)).cloned();
+            let unsealed = || log.unsealed.clone().filter(|it| it.first <= missing.start);
             let entry = replica.state.audit_entry(log.node_id, missing.start)?.or_else(unsealed);
             match entry.filter(|entry| missing.start < entry.end) {
                 Some(entry) if entry.first < missing.end => return Ok(Some(entry)),
-                // The catalog skips these records.
+                // The catalog does not have these records yet.
                 _ => from = missing.end,
             }
         }
@@ -111,6 +97,17 @@ fn add(audit: &Audit, mut builder: Builder, excerpt: &[u8]) -> Result<Option<Bui
     if builder.is_complete() { audit.install_segment(builder).map(|()| None) } else { Ok(Some(builder)) }
 }
 
+/// Makes the signed beginning of an incomplete segment an entry of its own. Returns its position.
+async fn split(replica: &Replica, builder: &Builder) -> Result<Option<u64>, Error> {
+    let Some(part) = builder.signed_part() else { return Ok(None) };
+    let (node_id, first, end) = (part.node_id, part.first, part.end);
+    let after = replica.state.audit_head(node_id)?.end;
+    if end < after {
+        catalog::submit(replica, SealAuditSegment { entry: Some(part), after, ..Default::default() }).await;
+    }
+    Ok(replica.state.audit_entry(node_id, first)?.filter(|it| it.end == end).map(|it| it.first))
+}
+
 impl Node {
     /// Handles `ClusterAdmin.SupplyAuditRecords`.
     ///
@@ -118,10 +115,14 @@ impl Node {
     /// [`Error::ClusterState`] unless this node is a voter with an audit log; [`Error::Fault`] if the disk fails.
     pub(crate) async fn supply_audit_records(
         &self,
-        SupplyAuditRecordsRequest { node_id, position, excerpt }: SupplyAuditRecordsRequest,
+        SupplyAuditRecordsRequest { node_id, mut position, excerpt }: SupplyAuditRecordsRequest,
     ) -> Result<SupplyAuditRecordsResponse, Error> {
         let (replica, audit) = self.central_audit()?;
         let (mut supplied, mut rejected) = (replica.supplied.lock().await, String::new());
+        let is_skipped = |it: &&Builder| (it.entry().node_id, it.entry().end) == (node_id, position);
+        if let Some(skipped) = supplied.as_ref().filter(is_skipped).filter(|_| excerpt.is_empty()) {
+            position = split(replica, skipped).await?.unwrap_or(position);
+        }
         let mut builder = supplied
             .take()
             .filter(|it| (it.entry().node_id, it.next()) == (node_id, position) && !excerpt.is_empty());

@@ -98,7 +98,7 @@ impl Audit {
             cluster_id: self.owner.cluster_id.clone(),
             node_id,
             first,
-            frontier: segments.tree.frontier(first)?.to_bytes(),
+            frontier: segments.frontier(first)?.to_bytes(),
             frames: frames.into(),
             checkpoints,
         })

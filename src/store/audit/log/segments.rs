@@ -44,6 +44,9 @@ const STRIDE: u64 = 256;
 /// The number of newest segments that keep their index when a segment is added. Readers rebuild that of an older one.
 const INDEXED_SEGMENTS: usize = 64;
 
+/// The damage of a record that has no bytes in its file.
+const ENDS_EARLIER: &str = "the file ends before it";
+
 /// The file name of the segment that starts at position `first`.
 pub fn name(first: u64) -> String {
     format!("{first:020}.log")
@@ -194,7 +197,7 @@ impl Segment {
                     position += 1;
                     continue;
                 }
-                Found::End => "the file ends before it",
+                Found::End => ENDS_EARLIER,
                 Found::Bad(detail) => detail,
             };
             return Err(AuditError::Damaged {
@@ -268,8 +271,30 @@ impl Segments {
         tail.with(&self.sealed().unused()).without(&self.held())
     }
 
+    /// Marks records of the tail as damaged, up to the end of their file. The next file's header has the hashes to continue from.
     pub(in crate::audit) fn mark_damaged(&self, records: Range<u64>) {
-        self.damaged.lock().insert(records);
+        let end = self.tail_file(records.end.saturating_sub(1)).map_or(records.end, |(_, end)| end);
+        self.damaged.lock().insert(records.start..end);
+    }
+
+    /// If the tail has no bytes at all of a record, because its file was deleted or cut, returns the start of the next file. Blocks.
+    pub(in crate::audit) fn vanished_until(&self, position: u64) -> Option<u64> {
+        let (file, end) = self.tail_file(position)?;
+        let is_gone = match file.visit(position, end, |_, _| false).err()? {
+            AuditError::Damaged { detail, .. } => detail == ENDS_EARLIER,
+            _ => file.path.try_exists().is_ok_and(|exists| !exists),
+        };
+        is_gone.then_some(end)
+    }
+
+    /// The frontier before a record. Prefers the header of a file, because the stored hashes have no checksum. Blocks.
+    pub(in crate::audit) fn frontier(&self, position: u64) -> Result<Frontier, StorageError> {
+        let file = {
+            let files = self.files.read();
+            files.binary_search_by_key(&position, |file| file.first).ok().map(|at| files[at].clone())
+        };
+        file.and_then(|file| file.head().ok())
+            .map_or_else(|| self.tree.frontier(position), |head| Ok(head.before))
     }
 
     /// The size of the tail's files that have some of these records, and no later ones. Blocks.
@@ -437,7 +462,7 @@ impl Segments {
     }
 
     /// Calls `each` for consecutive records starting at `from`, up to a total of `max_bytes`, but for at least one record if there is
-    /// any. Skips the deleted records at the start of the log.
+    /// any. Skips the deleted records at the start of the log, and stops before a later record that is known to be damaged.
     ///
     /// # Errors
     /// `Damaged` for a damaged record, and `Closed` if the record at `from` is missing.
@@ -452,7 +477,9 @@ impl Segments {
         max_bytes: usize,
         mut each: impl FnMut(u64, &[u8]),
     ) -> Result<Vec<Checkpoint>, AuditError> {
-        let (size, from) = (self.size(), from.max(self.first()));
+        let from = from.max(self.first());
+        let size =
+            self.held().next(from).filter(|held| held.start == from).map_or(self.size(), |held| held.end);
         let (mut next, mut bytes, mut is_full, mut checkpoints) = (from, 0, false, Vec::new());
         while next < size && !is_full {
             let (start, tail) = (next, self.tail_file(next));
@@ -463,7 +490,7 @@ impl Segments {
                     each(position, record);
                     next = position + 1;
                 }
-                !is_full
+                !is_full && next < size
             };
             if let Some(block) = self.block(start)? {
                 block.numbered().skip_while(|(at, _)| *at < start).all(|(at, record)| offer(at, record));

@@ -117,6 +117,12 @@ impl Builder {
         self.next() == self.entry.end
     }
 
+    /// An entry for the records up to the last checkpoint so far, if the log's key is known and has signed one.
+    pub fn signed_part(&self) -> Option<AuditCatalogEntry> {
+        let last = self.last_checkpoint.as_ref().filter(|_| !self.public_key.is_empty())?;
+        Some(AuditCatalogEntry { end: last.size, root: last.root.clone(), ..self.entry.clone() })
+    }
+
     /// Adds the records of an excerpt that starts with the next record, as far as they belong to the segment. Blocks.
     ///
     /// # Errors

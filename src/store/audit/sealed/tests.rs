@@ -352,3 +352,35 @@ fn records_do_not_go_into_a_deleted_file() {
         assert_eq!(read.len() as u64, 20 - earlier);
     }
 }
+
+#[test]
+fn log_is_sealed_around_a_hole_and_keeps_damaged_bytes_until_they_are_moved_away() {
+    let (log, files) = (signed(400, 100), Files::default());
+    let data = unsealed(&log, &files);
+    let path = data.path().join("audit/2").join(crate::audit::log::segments::name(100));
+    let mut content = fs::read(&path).unwrap();
+    let at = content.windows(log.records[150].len()).position(|it| it == log.records[150]).unwrap();
+    content[at] ^= 1;
+    fs::write(&path, content).unwrap();
+    let audit = open(data.path(), &files);
+    let read = |from| audit.excerpt(LOG, from, usize::MAX);
+    assert!(read(0).is_err());
+    assert!(read(0).unwrap() == log.excerpt(0, 150));
+
+    let (next, key) = (read(150).unwrap(), &log.checkpoints[0].public_key);
+    let hole = audit.hole(LOG, 150..200, 1..u64::MAX, (&next, key)).unwrap().entry.unwrap();
+    assert!(hole.root == entry(&log, 150..200).root && hole.until_ms >= time_of(199));
+    let forged = AuditExcerpt { frontier: log.tree(196).to_bytes(), ..next };
+    assert!(audit.hole(LOG, 150..200, 1..u64::MAX, (&forged, key)).is_err());
+
+    for records in [0..150, 200..300] {
+        build(&audit, &entry(&log, records), read).unwrap();
+    }
+    for tail_first in [100, 300] {
+        audit.tidy(LOG, &head(&log, 300), 0).unwrap();
+        assert_eq!(audit.existing(LOG).unwrap().tail_first(), tail_first);
+        remove(&path).unwrap();
+    }
+    build(&audit, &hole, |from| Ok(log.excerpt(from, 200))).unwrap();
+    assert_whole(&audit, &log, &files);
+}

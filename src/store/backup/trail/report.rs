@@ -25,7 +25,7 @@ pub struct TrailReport {
     /// When the backup was last compared with the logs on the central nodes, in milliseconds since 1970-01-01T00:00:00Z. `None` if
     /// that never happened, as in a backup that an earlier release wrote.
     pub newest_ms: Option<u64>,
-    /// The logs that have records.
+    /// The logs that have records. A drill lists the parts before and after lost segments separately.
     pub logs: Vec<TrailLog>,
     /// The parts of the logs that are missing.
     pub missing: Vec<AuditGap>,

@@ -111,7 +111,7 @@ pub async fn restore(
             done = done.saturating_add(records);
             progress(Progress::Log(done.min(all), all));
         };
-        let stretch = reader.read_log(node_id, &log, tail.clone(), &mut advance).await?;
+        let stretch = reader.read_log(node_id, &log, (tail.clone(), u64::MAX), &mut advance).await?;
         let report = &mut reader.report;
         let first = stretch.as_ref().map_or(u64::MAX, |it| it.first);
         report.deferred += records.within(&(0..first).into()).count();
@@ -170,9 +170,18 @@ pub(in crate::backup) async fn verify(
     let at_ms = reader.report.newest_ms.unwrap_or(0);
     for node_id in reader.node_ids() {
         let (log, pieces) = reader.plan(node_id);
-        let log = log.on_central_nodes();
-        let stretch = reader.read_log(node_id, &log, pieces.clone(), &mut |_| ()).await?;
-        reader.report.add(node_id, &log, (&pieces, stretch.as_ref()), at_ms);
+        let (log, sealed) = (log.on_central_nodes(), cluster.sealed.get(&node_id).copied().unwrap_or(0));
+        // Sealed records can be restored on both sides of a hole, so each side is read on its own.
+        let stretches = pieces::stretches(&pieces);
+        let holes = stretches.windows(2).filter(|pair| log.first < pair[0].end && pair[1].first <= sealed);
+        let mut first = log.first;
+        for end in holes.map(|pair| pair[0].end).chain([u64::MAX]) {
+            let part = LogState { first, known: log.known.min(end), ..log.clone() };
+            let pieces: Vec<_> = pieces.iter().filter(|piece| piece.end <= end).copied().collect();
+            let stretch = reader.read_log(node_id, &part, (pieces.clone(), end), &mut |_| ()).await?;
+            reader.report.add(node_id, &part, (&pieces, stretch.as_ref()), at_ms);
+            first = end;
+        }
     }
     Ok(reader.report)
 }
@@ -281,12 +290,12 @@ impl<'a> Reader<'a> {
         (LogState { first: retained.unwrap_or(0), ..log }, pieces)
     }
 
-    /// Reads the longest stretch of a log whose pieces are all intact.
+    /// Reads the longest stretch of a log before `end` whose pieces are all intact.
     async fn read_log(
         &mut self,
         node_id: u64,
         log: &LogState,
-        mut pieces: Vec<Piece>,
+        (mut pieces, end): (Vec<Piece>, u64),
         advance: &mut impl FnMut(u64),
     ) -> Result<Option<Stretch>, BackupError> {
         // A copy that an interrupted restore left unusable is started again.
@@ -321,7 +330,7 @@ impl<'a> Reader<'a> {
                 self.report.problems.push(format!("{place}/{name} is damaged: {why}"));
             }
             excluded.push(piece);
-            pieces.retain(|it| !excluded.contains(it));
+            pieces.retain(|it| it.end <= end && !excluded.contains(it));
         }
     }
 

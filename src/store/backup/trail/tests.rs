@@ -226,6 +226,16 @@ async fn lost_piece_is_reported_and_uploaded_again() {
 }
 
 #[tokio::test]
+async fn drill_reads_sealed_records_on_both_sides_of_a_hole() {
+    let (backup, _) = five_pieces().await;
+    backup.archive(ORIGIN).place().delete(&[backup.pieces(2).await[3].name()]).await.unwrap();
+    let known = ClusterLogs { sealed: [(2, 40)].into(), ..state() };
+    let drilled = verify(&backup.source(ORIGIN).await, &known).await.unwrap();
+    assert_eq!(logs(&drilled), [(2, 0, 30, 30), (2, 40, 50, 50)]);
+    assert_eq!(missing(&drilled), [(2, 30, 40, false)]);
+}
+
+#[tokio::test]
 async fn damaged_piece_costs_the_shorter_side_of_the_log() {
     for (damaged, restored, gap) in [(1, (20, 50), (0, 20)), (3, (0, 30), (30, 50))] {
         let (backup, _) = five_pieces().await;

@@ -3,7 +3,8 @@
 //! An *entry* names consecutive records of one log, and has the Merkle root after them. Whoever has those records, from any source,
 //! can therefore verify them and build the segment. A *head* summarizes the entries of a log. Both are rows of the `meta` table.
 //!
-//! Entries are normally adjacent. They skip only records that no voter had when the next entry was added.
+//! Entries are adjacent: records that were lost before they could be sealed have an entry too. The first one starts after any records
+//! that an earlier release has expired.
 //!
 //! # Retention
 //! A segment's retention period begins at its *date*, which is normally the time of its latest record. That time comes from one node's
@@ -56,10 +57,14 @@ pub(super) fn seal(
     asked: &SealAuditSegment,
     now_ms: u64,
 ) -> Result<(), StorageError> {
-    let Some(entry) = asked.entry.as_ref().filter(|entry| entry.first < entry.end) else { return Ok(()) };
+    let Some(entry) = &asked.entry else { return Ok(()) };
     let node_id = entry.node_id;
     let mut head: AuditCatalogHead = tables.row(&head_key(node_id))?.unwrap_or_default();
-    if asked.after != head.end {
+    if (entry.end, head.end) == (0, 0) {
+        tables.rows.put(&head_key(node_id), &AuditCatalogHead { starts_at_zero: true, ..head });
+        return Ok(());
+    }
+    if asked.after != head.end || entry.first >= entry.end {
         return Ok(());
     }
     if entry.first < head.end {
@@ -102,7 +107,7 @@ pub(super) fn expire(tables: &mut Tables<'_>, asked: &ExpireAuditSegments) -> Re
 }
 
 impl StateStore {
-    /// The head of each log that has had a sealed segment.
+    /// The head of each log that the catalog knows.
     ///
     /// # Errors
     /// Disk failures.
