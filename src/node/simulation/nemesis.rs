@@ -70,6 +70,9 @@ pub struct Nemesis {
     image: Option<Image>,
     next: Duration,
     made: BTreeMap<Fault, u64>,
+    /// A fault that was impossible and is tried again, and how many more such attempts the run may make.
+    awaited: Option<Fault>,
+    patience: u32,
 }
 
 impl Nemesis {
@@ -96,6 +99,8 @@ impl Nemesis {
             image: None,
             next,
             made,
+            awaited: None,
+            patience: 40,
         }
     }
 
@@ -117,13 +122,17 @@ impl Nemesis {
             return;
         }
         self.next = now + self.swarm.interval(&mut self.random);
-        let fault = self.swarm.fault(&mut self.random);
+        let fault = self.awaited.take().unwrap_or_else(|| self.swarm.fault(&mut self.random));
         if let Some(undo) = self.make(sim, fault, now) {
             *self.made.entry(fault).or_default() += 1;
             tracing::info!(?fault, "injected");
             if !matches!(undo, Undo::Nothing) {
                 self.active.push(Active { undo, until: now + self.swarm.duration(&mut self.random) });
             }
+        } else if fault == Fault::DamageTable && self.patience > 0 && !self.made.contains_key(&fault) {
+            // It needs a calm cluster, which other faults would hardly ever allow.
+            (self.awaited, self.next) = (Some(fault), now + Duration::from_millis(200));
+            self.patience -= 1;
         }
     }
 
