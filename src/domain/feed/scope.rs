@@ -119,6 +119,12 @@ impl Scope {
         self.feed.legal_basis() == LegalBasis::Consent
     }
 
+    /// Tells whether a person lives in the feed's provinces; `None` if it covers the whole country.
+    #[doc(hidden)]
+    pub fn place(&self) -> Option<impl Fn(&Person) -> bool> {
+        self.licence.is_of_provinces().then_some(|person: &Person| self.licence.covers(person))
+    }
+
     fn has(&self, person: &Person) -> bool {
         self.is_eligible(person) && self.licence.covers(person)
     }

@@ -10,7 +10,7 @@ use dancu_proto::store::PersonRow;
 use dancu_proto::store::policy_row::Row;
 
 use super::{Changes, LicensedView};
-use crate::raft::{AsOf, ReadError, ScanLimit};
+use crate::raft::{AsOf, PlaceFilter, ReadError, ScanLimit};
 
 /// Each method can fail with a [`ReadError`], and is described in `StateView` unless it is here.
 impl LicensedView {
@@ -18,14 +18,15 @@ impl LicensedView {
         self.state.changes_after(revision, limit)
     }
 
-    /// A page of all people as of a revision.
+    /// A page of all people as of a revision. May omit those who do not live in `place`.
     pub fn people_as_of(
         &self,
         revision: u64,
+        place: Option<PlaceFilter<'_>>,
         uid: u64,
         limit: ScanLimit,
     ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
-        self.state.clone().at(AsOf::Revision(revision))?.people_from(uid, limit)
+        self.state.clone().at(AsOf::Revision(revision))?.people_in(place, uid, limit)
     }
 
     /// One record as of a revision.

@@ -25,6 +25,7 @@ use parking_lot::Mutex;
 use prost::Message;
 use rocksdb::{DBRawIterator, ReadOptions};
 
+use super::find::PlaceFilter;
 use super::generation::Generation;
 use super::instant::search;
 use super::tables::{CONSENTS_OF, Row, Table, consents_of, history_key, id_key, id_of, split_superseded_key};
@@ -36,6 +37,9 @@ const CACHED_SCANS: usize = 8;
 
 /// The maximum number of changes in a cached scan. A longer scan belongs to a lone feed that is catching up.
 const MAX_CACHED_CHANGES: usize = 200;
+
+/// Passing up to this many records costs less than a new iterator.
+const MAX_PASSED_ROWS: usize = 16;
 
 /// The size of a scan. It ends once either limit is reached, but never within a revision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -209,14 +213,43 @@ impl StateView {
         uid: u64,
         limit: ScanLimit,
     ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
+        self.people_in(None, uid, limit)
+    }
+
+    /// Like [`StateView::people_from`], but does not read the records of people who are known to live elsewhere. They count toward
+    /// `limit.people`, so that the end of a page says nothing about anybody's address.
+    ///
+    /// # Errors
+    /// See [`ReadError`].
+    #[doc(hidden)]
+    pub fn people_in(
+        &self,
+        place: Option<PlaceFilter<'_>>,
+        mut from: u64,
+        limit: ScanLimit,
+    ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
         let (mut people, mut bytes, mut next) = (Vec::new(), 0, None);
-        for row in self.generation.rows_from(Table::Person, &id_key(uid), uncached()) {
+        let (mut rows, mut room) = (None, limit.people);
+        loop {
+            let is_elsewhere = |uid: &u64| place.is_some_and(|place| self.lives_elsewhere(*uid, place));
+            let skipped = (from..u64::MAX).take(room).take_while(is_elsewhere).count();
+            (from, room) = (from + skipped as u64, room - skipped);
+            if skipped > MAX_PASSED_ROWS {
+                rows = None;
+            }
+            let wanted = id_key(from);
+            let rows =
+                rows.get_or_insert_with(|| self.generation.rows_from(Table::Person, &wanted, uncached()));
+            let Some(row) = rows.find(|row| row.as_ref().map_or(true, |row| *row.0 >= wanted[..])) else {
+                break;
+            };
             let (key, value) = row?;
             let uid = id_of(Table::Person, &key)?;
-            if people.len() >= limit.people || bytes >= limit.bytes {
+            if room == 0 || bytes >= limit.bytes {
                 next = Some(uid);
                 break;
             }
+            (from, room) = (uid + 1, room - 1);
             let current = self.decoded(&value)?;
             let version = if version_of(&current)?.1 <= self.revision() {
                 Some(current)

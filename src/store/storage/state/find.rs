@@ -108,7 +108,7 @@ impl StateView {
 
     /// Whether the projection shows that a person lives elsewhere, both at this view and now. It never does for a person who may be
     /// protected, so that not even the duration of a search depends on a hidden address.
-    fn lives_elsewhere(&self, uid: u64, place: PlaceFilter<'_>) -> bool {
+    pub(super) fn lives_elsewhere(&self, uid: u64, place: PlaceFilter<'_>) -> bool {
         use PersonField::{CurrentResidence, PermanentResidence, TemporaryResidences};
         let fields =
             Fields::IDENTITY.with(PermanentResidence).with(CurrentResidence).with(TemporaryResidences);

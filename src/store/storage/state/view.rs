@@ -326,9 +326,12 @@ impl StateView {
     /// Like [`StateView::person`]. A row has more than a kilobyte, which every move would otherwise copy.
     pub(super) fn boxed_person(&self, uid: u64) -> Result<Option<Box<PersonRow>>, ReadError> {
         if self.accepts_summaries
-            && let Some(row) = self.generation.projection.person(uid, self.fields)
+            && let Some(mut row) = self.generation.projection.person(uid, self.fields)
             && version_of(&row)?.1 <= self.revision
         {
+            if self.fields.has(dancu_proto::registry::PersonField::Nationalities) {
+                *row = self.converted(*row);
+            }
             return self.unless_compacted(Some(row));
         }
         let value = self.generation.value(Table::Person, &id_key(uid))?;

@@ -13,13 +13,16 @@ use prost::Message;
 use tonic::Status;
 
 use super::members::is_in_roster;
-use crate::raft::{AsOfError, ReadError, ScanLimit};
+use crate::raft::{AsOfError, PlaceFilter, ReadError, ScanLimit};
 use crate::service::lookup::Lookup;
 use crate::service::read::LicensedView;
 
 /// The limits on a message, in people and in bytes. A single revision may exceed them.
 const PEOPLE: usize = 1000;
 const BYTES: usize = 1 << 20;
+
+/// A snapshot of some provinces fills a page from up to this many scans.
+const SCANS: usize = 16;
 
 /// How a stream continues.
 pub enum Start {
@@ -167,12 +170,27 @@ impl Page<'_> {
             let items = self.members(roster, &mut cursor)?;
             return Ok(self.response(items, cursor));
         }
-        let (people, next) = self.view.people_as_of(cursor.revision, cursor.next_uid, self.limit)?;
-        let mut items = Vec::new();
-        for after in people {
-            items.extend(self.scope.item(Cow::Owned(PersonChange { before: None, after }), self.view)?);
+        let (place, mut items, mut room) = (self.scope.place(), Vec::new(), self.limit);
+        let place = place.as_ref().map(|it| it as PlaceFilter<'_>);
+        for _ in 0..SCANS {
+            let (people, next) = self.view.people_as_of(cursor.revision, place, cursor.next_uid, room)?;
+            for after in people {
+                if let Some(item) =
+                    self.scope.item(Cow::Owned(PersonChange { before: None, after }), self.view)?
+                {
+                    room = ScanLimit {
+                        people: room.people - 1,
+                        bytes: room.bytes.saturating_sub(item.encoded_len()),
+                    };
+                    items.push(item);
+                }
+            }
+            cursor.next_uid = next.unwrap_or(0);
+            if place.is_none() || next.is_none() || room.people == 0 || room.bytes == 0 {
+                break;
+            }
         }
-        Ok(self.response(items, FeedCursor { next_uid: next.unwrap_or(0), ..cursor }))
+        Ok(self.response(items, cursor))
     }
 
     /// Completes a message, and adds its people to the audit record.

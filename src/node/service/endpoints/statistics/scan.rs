@@ -80,7 +80,7 @@ fn scan_all_people(view: &LicensedView, progress: &Progress) -> Result<Populatio
         loop {
             pace.rest_blocking();
             let first = next.fetch_add(block, Ordering::Relaxed);
-            let (page, following) = pace.piece(|| view.people_as_of(view.revision(), first, PAGE))?;
+            let (page, following) = pace.piece(|| view.people_as_of(view.revision(), None, first, PAGE))?;
             let found = || page.iter().filter_map(|row| row.person.as_ref());
             // A restore leaves a huge gap in the uids. All threads skip it.
             next.fetch_max(

@@ -15,7 +15,7 @@ use dancu_proto::store::PersonRow;
 use dancu_proto::store::policy_row::Row;
 
 use super::{Hidden, Records, Sight};
-use crate::raft::{AsOf, ChangeScan, ReadError, ScanLimit};
+use crate::raft::{AsOf, ChangeScan, PlaceFilter, ReadError, ScanLimit};
 
 /// Changes as the caller may see them.
 pub(in crate::service) struct Changes {
@@ -33,15 +33,19 @@ impl Changes {
 }
 
 impl Records {
-    pub fn people_from(
+    /// May omit people who do not live in `place`, now and at this revision.
+    pub fn people_in(
         &self,
+        place: Option<PlaceFilter<'_>>,
         uid: u64,
         limit: ScanLimit,
     ) -> Result<(Vec<PersonRow>, Option<u64>), ReadError> {
         if matches!(self.sight, Sight::CountedWhole) {
-            return self.state.people_from(uid, limit);
+            return self.state.people_in(place, uid, limit);
         }
-        let (rows, next) = self.clone().at_newest().state.people_from(uid, limit)?;
+        let then = place.map(|place| move |now: &Person| now.record_revision > self.revision() || place(now));
+        let place = then.as_ref().map(|it| it as PlaceFilter<'_>);
+        let (rows, next) = self.clone().at_newest().state.people_in(place, uid, limit)?;
         let mut people = Vec::with_capacity(rows.len());
         for row in rows {
             let Some(current) = &row.person else { continue };

@@ -1,8 +1,9 @@
-//! The *summary* of a record: its identity and protections, names, birth date, gender, standing and residences. It leaves out the
-//! house and street of each address, the date of the last move, and the metadata of the row.
+//! The *summary* of a record: its identity and protections, names, birth date, gender, nationalities, marital status, standing and
+//! residences. It leaves out the house and street of each address, the date of the last move, and the metadata of the row.
 //!
-//! A summary consists of the record's own protobuf fields, which are copied without being decoded. Two of them have a short form,
-//! which is recognized by its wire type, varint: the personal id as a number, and a current residence that equals the permanent one.
+//! A summary consists of the record's own protobuf fields, which are copied without being decoded. Three of them have a short form,
+//! which is recognized by its wire type, varint: the personal id as a number, a current residence that equals the permanent one, and an
+//! empty list of nationalities as the row's cluster version, on which its meaning depends. A sole nationality VN is omitted.
 
 use dancu_domain::fields::{self, Fields};
 use dancu_proto::registry::PersonField as F;
@@ -15,8 +16,10 @@ use crate::storage::codec;
 
 /// Field numbers of `PersonRow`, `Person`, `TemporaryResidence` and `Address`.
 const ROW_PERSON: u32 = 1;
+const ROW_LEVEL: u32 = 4;
 const UID: u32 = 1;
 const PERSONAL_ID: u32 = F::PersonalId as u32;
+const NATIONALITIES: u32 = F::Nationalities as u32;
 const PERMANENT: u32 = F::PermanentResidence as u32;
 const CURRENT: u32 = F::CurrentResidence as u32;
 const TEMPORARY: u32 = F::TemporaryResidences as u32;
@@ -24,10 +27,20 @@ const PERMANENT_SINCE: u32 = 35;
 const STAY_ADDRESS: u32 = 1;
 const ADDRESS_DETAIL: u32 = 3;
 
-/// The fields in a summary. None of them depends on the cluster version (see `dancu_domain::editions`).
+const USUAL_NATIONALITY: &str = "VN";
+
+/// The fields in a summary. Only an empty list of nationalities depends on the cluster version (see `dancu_domain::editions`).
 fn kept() -> Fields {
     let residences = [F::PermanentResidence, F::CurrentResidence, F::TemporaryResidences];
-    let others = [F::BirthName, F::OtherNames, F::BirthDate, F::Gender, F::PhysicalStatus];
+    let others = [
+        F::BirthName,
+        F::OtherNames,
+        F::BirthDate,
+        F::Gender,
+        F::Nationalities,
+        F::MaritalStatus,
+        F::PhysicalStatus,
+    ];
     others.into_iter().chain(residences).fold(Fields::IDENTITY, Fields::with)
 }
 
@@ -84,7 +97,11 @@ fn for_each_field<'a>(mut message: &'a [u8], mut visit: impl FnMut(Field<'a>) ->
 /// Summarizes a row of the person table. A damaged row has no summary, and is reported when it is looked up.
 pub(super) fn of(row: &[u8]) -> Option<Vec<u8>> {
     let (kept, mut out, mut home) = (kept(), Vec::with_capacity(128), &[][..]);
-    for_each_field(codec::check_format("", row).ok()?, |part| {
+    let (mut level, mut nationalities, mut usual) = (0, 0, 0..0);
+    for_each_field(codec::check_format("", row).ok()?, |mut part| {
+        if part.number == ROW_LEVEL {
+            level = decode_varint(&mut part.value).ok()?;
+        }
         if part.number != ROW_PERSON {
             return Some(());
         }
@@ -98,6 +115,14 @@ pub(super) fn of(row: &[u8]) -> Option<Vec<u8>> {
                     home = field.value;
                     field.copy_without(&[ADDRESS_DETAIL], &mut out)?;
                 }
+                NATIONALITIES => {
+                    let start = out.len();
+                    field.copy_without(&[], &mut out)?;
+                    nationalities += 1;
+                    if field.content()? == USUAL_NATIONALITY.as_bytes() {
+                        usual = start..out.len();
+                    }
+                }
                 TEMPORARY => field.copy_without(&[STAY_ADDRESS, ADDRESS_DETAIL], &mut out)?,
                 number if kept.contain(fields::of_number(number)) => field.copy_without(&[], &mut out)?,
                 _ => {}
@@ -105,6 +130,11 @@ pub(super) fn of(row: &[u8]) -> Option<Vec<u8>> {
             Some(())
         })
     })?;
+    match nationalities {
+        0 => uint64::encode(NATIONALITIES, &level, &mut out),
+        1 => drop(out.drain(usual)),
+        _ => {}
+    }
     Some(out)
 }
 
@@ -113,18 +143,26 @@ pub(super) fn decode(uid: u64, summary: &[u8], fields: Fields) -> Option<Box<Per
     let (mut row, mut home) = (Box::<PersonRow>::default(), &[][..]);
     let person = row.person.get_or_insert_default();
     person.uid = uid;
+    let mut is_usual = fields.has(F::Nationalities);
     for_each_field(summary, |Field { number, mut wire_type, mut value }| {
         match (number, wire_type) {
             (PERMANENT, _) => home = value,
+            (NATIONALITIES, _) => is_usual = false,
             (CURRENT, WireType::Varint) => (wire_type, value) = (WireType::LengthDelimited, home),
             _ => {}
         }
         match number {
             _ if !fields.contain(fields::of_number(number)) => {}
+            NATIONALITIES if wire_type == WireType::Varint => {
+                row.level = decode_varint(&mut value).ok()? as u32;
+            }
             PERSONAL_ID => person.personal_id = ids::format(decode_varint(&mut value).ok()?),
             _ => person.merge_field(number, wire_type, &mut value, DecodeContext::default()).ok()?,
         }
         Some(())
     })?;
+    if is_usual {
+        person.nationalities.push(USUAL_NATIONALITY.to_owned());
+    }
     Some(row)
 }

@@ -19,7 +19,9 @@ use super::*;
 
 const PEOPLE: u64 = 16;
 
-const SUMMARIZED: [F; 8] = [
+const SUMMARIZED: [F; 10] = [
+    F::Nationalities,
+    F::MaritalStatus,
     F::BirthName,
     F::OtherNames,
     F::BirthDate,
@@ -205,6 +207,13 @@ fn search_in_a_place_reads_only_the_records_of_its_residents() {
     };
     let counts = crate::testing::counts::of(|| assert_eq!(search(disk.store.view()), 1));
     assert_eq!((counts.scanned_rows, counts.lookups), (500, 1));
+    let page = |first, people| {
+        let limit = super::super::ScanLimit { people, bytes: usize::MAX };
+        let (rows, next) = disk.store.view().people_in(Some(&lives_in_the_north), first, limit).unwrap();
+        (rows.len(), next)
+    };
+    let counts = crate::testing::counts::of(|| assert_eq!(page(1, 300), (1, Some(301))));
+    assert_eq!((counts.scanned_rows, page(301, 200)), (2, (0, None)), "a feed skips them too");
     assert_eq!(search(with_memory(disk, 0).store.view()), 500, "without a projection, nobody is skipped");
 }
 
@@ -233,4 +242,25 @@ fn typical_people_fit_into_the_planned_memory() {
     // A personal id takes nine more bytes.
     let each = projection.bytes() / people + 9;
     assert!(each <= BYTES_PER_PERSON, "{each} bytes");
+}
+
+#[test]
+fn summary_has_the_nationalities_of_the_record_in_every_cluster_version() {
+    let (disk, mut log, mut people) = (Disk::new(), Log::default(), 0);
+    for level in [log.level, HIGHEST] {
+        log.level = level;
+        for codes in [&[][..], &["VN"], &["FR"], &["VN", "FR"], &["FR", "VN"]] {
+            people += 1;
+            let nationalities = codes.iter().map(ToString::to_string).collect();
+            apply_one(&disk.store, log.one(create(Person { nationalities, ..person(people, "An") })));
+        }
+        let records = disk.store.view().of_fields(summarized());
+        for key in (1..=people.into()).map(by_uid) {
+            let (expected, summaries) =
+                (found(&records, &key).nationalities, records.clone().accepting_summaries());
+            let counts =
+                crate::testing::counts::of(|| assert_eq!(found(&summaries, &key).nationalities, expected));
+            assert_eq!(counts.lookups, 0);
+        }
+    }
 }
