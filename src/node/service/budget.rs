@@ -5,7 +5,7 @@
 //! values by trying them.
 //!
 //! Quotas and budgets are replicated, so they apply across all nodes. Before a node tells the agency which claims matched, it
-//! commits all failed attempts of that request in one Raft command. Correct claims do not use up the budget.
+//! commits all failed attempts of that request in one Raft command (see `guesses.rs`). Correct claims do not use up the budget.
 //!
 //! A node reserves calls from the daily quota in blocks, so most calls need no Raft command. When half a block is left, it
 //! reserves another half in the background, so that calls do not wait for the leader. If the node stops, the unused calls are lost for
@@ -29,10 +29,9 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
-use dancu_proto::store::{ChargeGuesses, Charged, Command, GuessRow, Guesses, ReservedCalls};
+use dancu_proto::store::{Charged, Command, GuessRow, Guesses, ReservedCalls};
 use dancu_runtime::machine::now_ms;
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tonic::Status;
 
@@ -193,47 +192,23 @@ impl Call {
         let people: Vec<_> =
             wrong.new.into_iter().map(|(person_uid, claims)| Guesses { person_uid, claims }).collect();
         let charged: Vec<u64> = people.iter().map(|person| person.person_uid).collect();
-        self.shared.uncounted.note(&agency.agency_id, &people);
-        // Spawned with this call's permits. An error reveals as much as the response, so the attempts must be counted even if the
-        // caller disconnects or sets a deadline that has already passed.
-        let (tell, told) = oneshot::channel();
-        let call = self.clone();
-        tokio::spawn(async move {
-            let command =
-                internal_command(&agency, Op::ChargeGuesses(ChargeGuesses { people: people.clone() }));
-            let first = call.write_internal(command.clone()).await;
-            let is_counted = first.is_ok();
-            // The caller may have disconnected.
-            drop(tell.send(first));
-            // Keep the local count until this node has applied the charge. Until then, a stale read would miss the attempts.
-            if (is_counted || call.write_with_default_deadline(command).await.is_ok())
-                && call.has_caught_up().await
-            {
-                call.shared.uncounted.counted(&agency.agency_id, &people);
+        let Charged { refused, budgets } = self.commit_guesses(agency, people).await?;
+        // A leader that runs the first release does not return the remaining budgets.
+        let budgets = budgets.into_iter().map(Some).chain(std::iter::repeat(None));
+        for ((uid, refused), budget) in charged.into_iter().zip(refused).zip(budgets) {
+            counted.left.remove(&uid);
+            if refused {
+                counted.refused.insert(uid, budget.unwrap_or_default().until_ms);
+            } else if let Some(budget) = budget {
+                counted.left.insert(uid, budget);
             }
-        });
-        match told.await.map_err(|_| status::stopping())?? {
-            Some(Reply::Charged(Charged { refused, budgets })) => {
-                // A leader that runs the first release does not return the remaining budgets.
-                let budgets = budgets.into_iter().map(Some).chain(std::iter::repeat(None));
-                for ((uid, refused), budget) in charged.into_iter().zip(refused).zip(budgets) {
-                    counted.left.remove(&uid);
-                    if refused {
-                        counted.refused.insert(uid, budget.unwrap_or_default().until_ms);
-                    } else if let Some(budget) = budget {
-                        counted.left.insert(uid, budget);
-                    }
-                }
-                Ok(counted)
-            }
-            Some(Reply::Rejected(rejection)) => Err(rejection.into()),
-            _ => Err(status::internal_bug("the reply to a charge has the wrong kind")),
         }
+        Ok(counted)
     }
 }
 
 /// Builds an internal command that updates an agency's quota or budgets. It has no request id.
-fn internal_command(agency: &Agency, op: Op) -> Command {
+pub(super) fn internal_command(agency: &Agency, op: Op) -> Command {
     let context = RequestContext { agency_id: agency.agency_id.clone(), ..RequestContext::default() };
     Command { context: Some(context), op: Some(op), ..Command::default() }
 }

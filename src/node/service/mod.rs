@@ -59,6 +59,7 @@ mod deadline;
 mod dispatch;
 pub(crate) mod endpoints;
 mod gateway;
+mod guesses;
 mod lineage;
 mod lookup;
 mod meta;
@@ -126,6 +127,7 @@ pub(crate) struct Shared {
     used_shares: referral::UsedShares,
     /// Failed verification attempts that the cluster has not counted yet.
     uncounted: Arc<uncounted::Uncounted>,
+    guesses: guesses::Queues,
     /// Runs the counts for statistics and caches their results.
     counting: Arc<endpoints::statistics::Counting>,
     /// One permit per running batch of lookups.
@@ -254,6 +256,7 @@ impl Shared {
             quotas: budget::Quotas::default(),
             used_shares: referral::UsedShares::default(),
             uncounted: Arc::default(),
+            guesses: guesses::Queues::default(),
             counting: endpoints::statistics::Counting::new(stopping.clone(), metrics),
             // One per CPU. More threads would take CPU time from the tasks that read requests, and the delay of those requests
             // would go unnoticed.

@@ -159,6 +159,11 @@ pub(super) fn of_table(table: Table, Rocks { common, cache }: &Rocks) -> Options
         blocks.set_whole_key_filtering(false);
         rocks.set_block_based_table_factory(&blocks);
     }
+    if table == Table::Policy {
+        // A move looks up the person's open requests, and a mismatch the earlier failed attempts. Most people have neither.
+        rocks.set_memtable_whole_key_filtering(true);
+        rocks.set_memtable_prefix_bloom_ratio(0.01);
+    }
     if table == Table::Request {
         // Each write looks up its request id, which is nearly always new.
         rocks.set_memtable_whole_key_filtering(true);

@@ -94,7 +94,7 @@ fn as_of(revision: u64) -> ReadOptions {
 }
 
 /// The criteria of a search, and the limits of a page.
-struct Search {
+pub struct Search {
     name: String,
     born: Option<PartialDate>,
     unit: Option<Address>,
@@ -107,7 +107,7 @@ struct Search {
 }
 
 impl Search {
-    fn of(
+    pub fn of(
         request: &FindPersonsRequest,
         fields: Option<Vec<PersonField>>,
         limit: usize,
@@ -119,7 +119,7 @@ impl Search {
     }
 
     /// Returns the matches after a position, and the position at which the next page starts.
-    fn page(
+    pub fn page(
         &self,
         view: &LicensedView,
         after: Option<NameCursor>,

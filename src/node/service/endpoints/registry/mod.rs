@@ -9,7 +9,7 @@
 //! | `read` | ReadPerson, BatchReadPersons, ReadPersonHistory |
 //! | `find`, `page` | FindPersons and its page tokens |
 
-mod find;
+pub(in crate::service) mod find;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
 mod import;

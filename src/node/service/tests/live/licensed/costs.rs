@@ -235,3 +235,77 @@ async fn audit_log_does_not_wait_for_a_call_that_commits() {
     drop((call, shared));
     server.shutdown().await;
 }
+
+#[tokio::test]
+async fn concurrent_mismatches_share_a_command_and_keep_their_own_budgets() {
+    let (server, limits) = (Server::ready(LimitsConfig::default()).await, LimitsConfig::default());
+    server.license(&[], &[]).await;
+    let bank = Arc::new(Agency { guesses_per_person: 3, ..agency() });
+    let put = PutAgencyRequest { agency: Some((*bank).clone()) };
+    PolicyClient::new(server.channel.clone()).put_agency(put).await.unwrap();
+    let shared = Shared::new(server.node.clone(), &limits, server.metrics.clone(), &CancellationToken::new());
+    let connection = ConnectionContext::new(Caller::Known(Principal::agency(AGENCY)), Arc::default());
+    let call = Arc::new(shared.admit_part(Arc::new(connection), "Verification/VerifyStream").await.unwrap());
+    let guess = async |person_uid, claims: std::ops::Range<u64>| {
+        let people = vec![dancu_proto::store::Guesses { person_uid, claims: claims.collect() }];
+        let charged = call.commit_guesses(bank.clone(), people).await.unwrap();
+        (!charged.refused[0]).then_some(u64::from(charged.budgets[0].left))
+    };
+    let commands = || {
+        let text = server.metrics.encode();
+        text.lines()
+            .find_map(|line| line.strip_prefix("dancu_commands_per_entry_sum ")?.parse::<f64>().ok())
+            .unwrap()
+    };
+    let before = commands();
+    let left = join_all((1..=24).map(|uid| guess(uid, 0..uid % 4 + 1))).await;
+    assert!(left.into_iter().eq((1..=24).map(|uid| 3_u64.checked_sub(uid % 4 + 1))));
+    // The node may propose a checkpoint meanwhile.
+    assert!(commands() - before < 6.0);
+    let same_person = join_all((0..24).map(|claim| guess(99, claim..claim + 1))).await;
+    assert_eq!(same_person.into_iter().flatten().count(), 3);
+    drop((call, shared));
+    server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn search_stops_reading_at_its_deadline() {
+    use dancu_proto::registry::FindPersonsRequest;
+    let (server, limits) = (Server::ready(LimitsConfig::default()).await, LimitsConfig::default());
+    let home = |n| Some(address(if n == 2_100 { "00004" } else { "79" }, ""));
+    for first in (1..=2_100).step_by(100) {
+        let add = |n| {
+            let namesake = Person { permanent_residence: home(n), ..person(n) };
+            Write { write: Some(write::Write::Create(create(namesake).into())) }
+        };
+        let (writes, atomicity) = ((first..first + 100).map(add).collect(), Atomicity::Each.into());
+        server
+            .registry()
+            .commit_batch(CommitBatchRequest { context: fresh(), writes, atomicity })
+            .await
+            .unwrap();
+    }
+    server.license(&[Operation::Find], &[]).await;
+    let shared = Shared::new(server.node.clone(), &limits, server.metrics.clone(), &CancellationToken::new());
+    let connection = ConnectionContext::new(Caller::Known(Principal::agency(AGENCY)), Arc::default());
+    let request =
+        FindPersonsRequest {
+            name: "Nguyễn Thị Thúy".to_owned(), unit: home(2_100), ..Default::default()
+        };
+    let search = endpoints::registry::find::Search::of(&request, None, 20, usize::MAX);
+    let pages =
+        shared.lookup_part("PopulationRegistry/FindPersons", Arc::new(connection), (), async |call, ()| {
+            call.identify_reader(None)?;
+            let (view, now) = (call.read(None, |_| Ok(())).await?, tokio::time::Instant::now());
+            let late = search.page(&view, None, now)?;
+            let pages = [
+                search.page(&view, None, now + std::time::Duration::from_secs(600))?,
+                search.page(&view, late.1, now)?,
+                late,
+            ];
+            Ok(pages.map(|(hits, next)| (hits.len(), next.is_some())))
+        });
+    assert_eq!(pages.await.unwrap().0, [(1, false), (1, false), (0, true)]);
+    drop(shared);
+    server.shutdown().await;
+}
