@@ -3,12 +3,14 @@
 use std::marker::PhantomData;
 
 use dancu_proto::json;
-use dancu_proto::registry::PersonField;
+use dancu_proto::registry::{Person, PersonField};
 
 /// The name of the field of `Person` that has no `PersonField` of its own, because it belongs to the permanent residence.
 pub const RESIDENCE_SINCE: &str = "permanent_residence_since";
 /// The protobuf number of [`RESIDENCE_SINCE`].
 pub(crate) const RESIDENCE_SINCE_NUMBER: u32 = 35;
+/// The protobuf number of `Person.provenance`.
+pub(crate) const PROVENANCE_NUMBER: u32 = 32;
 /// The protobuf number of `Person.unconfirmed_provinces`, which qualifies the temporary residences.
 const UNCONFIRMED_PROVINCES_NUMBER: u32 = 37;
 
@@ -43,7 +45,7 @@ impl<E> Set<E> {
     /// The empty set.
     pub const NONE: Self = Self(0, PhantomData);
 
-    const fn of_numbers(numbers: &[u32]) -> Self {
+    pub(crate) const fn of_numbers(numbers: &[u32]) -> Self {
         let (mut set, mut i) = (0, 0);
         while i < numbers.len() {
             set |= 1 << numbers[i];
@@ -104,6 +106,13 @@ impl<E: Into<i32>> FromIterator<E> for Set<E> {
 }
 
 impl Fields {
+    /// The protobuf numbers of the fields in which a record differs from an earlier one; all of them if there is none.
+    pub(crate) fn changed(before: Option<&Person>, after: &Person) -> Self {
+        let Some(before) = before else { return Self::ALL };
+        let numbers = (1..u64::BITS).filter(|number| before.differs_in_field(*number, after));
+        Self(numbers.fold(0, |set, number| set | 1 << number), PhantomData)
+    }
+
     /// The fields that identify a record: uid, revision, personal ids and status. They include its protections, which every
     /// read must honor.
     pub const IDENTITY: Self = Self::of_numbers(&[

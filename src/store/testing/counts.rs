@@ -12,6 +12,8 @@ pub struct Counts {
     pub encoded_rows: usize,
     /// Row-carrying entries that were decoded.
     pub parsed_entries: usize,
+    /// Entries whose rows were hashed.
+    pub hashed_entries: usize,
     /// Records that were read from audit segments.
     pub audit_records: usize,
 }

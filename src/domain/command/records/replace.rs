@@ -25,7 +25,7 @@ pub(crate) fn update<V: View>(people: &mut Drafts<'_, V>, update: &UpdatePerson)
     let record = people.edit(uid);
     *record = update.person.clone().unwrap_or_default();
     settle_move_date(before.as_deref(), record);
-    keep(before.as_deref(), record)?;
+    keep(before.as_deref(), record, true)?;
     follow_up(people, uid)
 }
 
@@ -40,7 +40,7 @@ pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
     if !paths.iter().any(|path| path == RESIDENCE_SINCE) {
         settle_move_date(before.as_deref(), record);
     }
-    keep(before.as_deref(), record)?;
+    keep(before.as_deref(), record, paths.iter().any(|path| protected_fields::may_be_at(path)))?;
     follow_up(people, uid)
 }
 
@@ -89,11 +89,14 @@ fn follow_up<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V> {
 
 /// Checks what an update does to the stored facts that events have recorded.
 fn check_recorded_acts<V: View>(people: &mut Drafts<'_, V>, uid: u64, stored: &[Fact]) -> Step<V> {
+    if stored.is_empty() {
+        return Ok(());
+    }
     let draft = &people.drafts()[&uid];
     let changes_marriage = draft.before().is_some_and(|it| {
         (&it.relations, it.marital_status) != (&draft.after.relations, draft.after.marital_status)
     });
-    if stored.is_empty() || (people.may_undo && !changes_marriage) {
+    if people.may_undo && !changes_marriage {
         return Ok(());
     }
     let all = people.facts(uid);
@@ -160,10 +163,14 @@ fn settle_move_date(before: Option<&PersonRow>, after: &mut Person) {
     }
 }
 
-/// Keeps the protected fields of a record that a caller replaces.
-fn keep(before: Option<&PersonRow>, after: &mut Person) -> Result<(), Rejection> {
+/// Keeps the protected fields of a record that a caller replaces. They are compared only if the caller may have changed them.
+fn keep(before: Option<&PersonRow>, after: &mut Person, may_differ: bool) -> Result<(), Rejection> {
     let Some(before) = before.and_then(|row| row.person.as_ref()) else { return Ok(()) };
-    protected_fields::keep(before, after)?;
+    if may_differ {
+        protected_fields::keep(before, after)?;
+    } else {
+        protected_fields::default_physical_status(Some(before), after)?;
+    }
     aliases::keep_cancelled_ids(before, after)
 }
 

@@ -16,7 +16,7 @@
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
-use dancu_proto::registry::{ErrorReason, Person, Rejection, WriteKind};
+use dancu_proto::registry::{ErrorReason, Person, PersonField, Rejection, WriteKind};
 use dancu_proto::store::PersonalIdRow;
 
 use super::certificate;
@@ -63,7 +63,7 @@ pub(crate) fn keep_cancelled_ids(before: &Person, after: &mut Person) -> Result<
 pub(crate) fn effects<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V, Vec<Effect>> {
     let (uid, after, before) = (draft.after.uid, &draft.after, draft.before());
     let mut effects = Vec::new();
-    if before.is_some_and(|before| same_index_keys(before, after)) {
+    if before.is_some_and(|before| before.merged_into == after.merged_into) && !changes_keys(draft) {
         return Ok(effects);
     }
     if !after.personal_id.is_empty() {
@@ -87,16 +87,20 @@ pub(crate) fn effects<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<V,
     Ok(effects)
 }
 
-/// Whether two versions have the same identifiers, household, name and birth date. Most writes change none of them.
-fn same_index_keys(before: &Person, after: &Person) -> bool {
-    before.personal_id == after.personal_id
-        && before.cancelled_personal_ids == after.cancelled_personal_ids
-        && before.old_id_numbers == after.old_id_numbers
-        && before.credentials == after.credentials
-        && before.residence_file_no == after.residence_file_no
-        && before.birth_name == after.birth_name
-        && before.birth_date == after.birth_date
-        && before.merged_into == after.merged_into
+/// Whether a write changes an identifier, the household, the name or the birth date. Most change none of them.
+fn changes_keys(draft: &Draft) -> bool {
+    use PersonField as F;
+    [
+        F::PersonalId,
+        F::CancelledPersonalIds,
+        F::OldIdNumbers,
+        F::Credentials,
+        F::ResidenceFileNo,
+        F::BirthName,
+        F::BirthDate,
+    ]
+    .into_iter()
+    .any(|field| draft.changed.has(field))
 }
 
 /// Returns the effect that updates the index row of a personal id, or `None` if the row is up to date.

@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use dancu_proto::registry::{Fact, FactSource, RequestContext, WriteKind, Written};
+use dancu_proto::registry::{Fact, FactSource, PersonField, Provenance, RequestContext, WriteKind, Written};
 use dancu_proto::store::PersonRow;
 
 use super::{aliases, checks, doubt, lost_update};
@@ -18,30 +18,27 @@ use crate::command::transaction::context::Applied;
 use crate::command::transaction::drafts::{Draft, Drafts};
 use crate::command::view::{Effect, Step, View};
 use crate::date::day_in_viet_nam;
+use crate::fields::{Fields, PROVENANCE_NUMBER};
 use crate::{facts, validate};
 
 /// Checks the changed drafts and turns them into effects.
 pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
     let drafted: BTreeSet<u64> = people.drafts.keys().copied().collect();
     let kept = people.get(people.first).record_revision;
-    if people.has_current_rules() {
-        people.drafts.values_mut().for_each(|draft| draft.keep_order_of_relations());
-    }
-    let force_version = &people.force_version;
+    let (force_version, has_current_rules) = (&people.force_version, people.has_current_rules());
     people.drafts.retain(|uid, draft| {
-        force_version.contains(uid) || draft.facts.is_some() || draft.before() != Some(&draft.after)
+        draft.changed = Fields::changed(draft.before(), &draft.after);
+        if has_current_rules && draft.changed.has(PersonField::Relations) {
+            draft.keep_order_of_relations();
+            draft.changed = Fields::changed(draft.before(), &draft.after);
+        }
+        force_version.contains(uid) || draft.facts.is_some() || draft.changed != Fields::NONE
     });
     for draft in people.drafts.values_mut() {
-        if let Some(source) = people.source
-            && !draft.after.provenance.contains(source)
-        {
-            // Drop the oldest source, which the history still has. This limit must not prevent recording a death.
-            if draft.after.provenance.len() >= validate::PROVENANCES {
-                draft.after.provenance.remove(0);
-            }
-            draft.after.provenance.push(source.clone());
+        if let Some(source) = people.source {
+            add_source(draft, source);
         }
-        validate::person_after(draft.before(), &draft.after, &draft.path, people.stamp.counters.level)?;
+        validate::person_after(draft.changed, &draft.after, &draft.path, people.stamp.counters.level)?;
     }
     lost_update::check(&people)?;
     checks::all(&people)?;
@@ -91,6 +88,18 @@ pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         unusual,
     };
     Ok(Applied { written, created, effects, drafted })
+}
+
+fn add_source(draft: &mut Draft, source: &Provenance) {
+    let sources = &mut draft.after.provenance;
+    if !sources.contains(source) {
+        // Drop the oldest source, which the history still has. This limit must not prevent recording a death.
+        if sources.len() >= validate::PROVENANCES {
+            sources.remove(0);
+        }
+        sources.push(source.clone());
+        draft.changed = draft.changed.and(Fields::of_numbers(&[PROVENANCE_NUMBER]));
+    }
 }
 
 fn facts_to_store(draft: &mut Draft, source: &FactSource) -> Vec<Fact> {

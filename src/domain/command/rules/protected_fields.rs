@@ -7,10 +7,16 @@
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    ErrorReason, Person, PersonStatus, PhysicalStatusKind, Rejection, RelatedPerson,
+    ErrorReason, Person, PersonField, PersonStatus, PhysicalStatusKind, Rejection, RelatedPerson,
 };
 
 use crate::command::transaction::links::is_link;
+
+/// Whether a path in an update mask may lead to a protected field.
+pub(crate) fn may_be_at(path: &str) -> bool {
+    use PersonField::{Credentials, EidAccount, Relations};
+    matches!(crate::fields::of_path(path), None | Some(Credentials | EidAccount | Relations))
+}
 
 /// Copies the protected fields from `before` into `after`, the record that the caller sent.
 pub(crate) fn keep(before: &Person, after: &mut Person) -> Result<(), Rejection> {

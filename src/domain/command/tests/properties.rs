@@ -231,5 +231,5 @@ fn expectation(register: &Register, write: &Write) -> Option<u64> {
     let active_free = after.personal_id.is_empty()
         || holder(&after.personal_id).is_none_or(|row| row.person_uid == uid && !row.cancelled);
     let free = active_free && after.cancelled_personal_ids.iter().all(mine);
-    (kept && free && validate::person_after(None, &after, "", 0).is_ok()).then_some(uid)
+    (kept && free && validate::person_after(crate::fields::Fields::ALL, &after, "", 0).is_ok()).then_some(uid)
 }

@@ -21,6 +21,7 @@ use dancu_proto::store::PersonRow;
 
 use super::context::WriteContext;
 use crate::command::view::{Alias, Step, Stop, View, next};
+use crate::fields::Fields;
 use crate::level::has_current_rules;
 use crate::{editions, facts, validate};
 
@@ -78,6 +79,8 @@ pub(crate) struct Draft {
     pub(crate) after: Person,
     /// All facts after the write, once it has changed any. `rules::finish` translates later edits of `after`.
     pub(crate) facts: Option<Vec<Fact>>,
+    /// The fields of `after` that may differ from the stored record. `rules::finish` reduces them to those that do.
+    pub(crate) changed: Fields,
 }
 
 impl Draft {
@@ -138,7 +141,14 @@ impl<'a, V: View> Drafts<'a, V> {
         }
         self.insert(
             uid,
-            Draft { path: path.to_owned(), row: None, reworded: None, after: person, facts: None },
+            Draft {
+                path: path.to_owned(),
+                row: None,
+                reworded: None,
+                after: person,
+                facts: None,
+                changed: Fields::ALL,
+            },
         );
         uid
     }
@@ -393,7 +403,17 @@ impl<'a, V: View> Drafts<'a, V> {
         let after = reworded.as_deref().or(row.person.as_ref()).cloned().unwrap_or_default();
         let uid = after.uid;
         self.stamp.check_not_in_batch(uid, field)?;
-        self.insert(uid, Draft { path: path.to_owned(), row: Some(row), reworded, after, facts: None });
+        self.insert(
+            uid,
+            Draft {
+                path: path.to_owned(),
+                row: Some(row),
+                reworded,
+                after,
+                facts: None,
+                changed: Fields::ALL,
+            },
+        );
         Ok(uid)
     }
 

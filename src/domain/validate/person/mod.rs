@@ -15,7 +15,8 @@ mod traits;
 
 use dancu_messages::api;
 use dancu_proto::registry::{
-    ErrorReason, Gender, PartialDate, Person, PersonName, PersonStatus, PhysicalStatus, PhysicalStatusKind,
+    ErrorReason, Gender, PartialDate, Person, PersonField, PersonName, PersonStatus, PhysicalStatus,
+    PhysicalStatusKind,
 };
 use prost::Message;
 
@@ -24,6 +25,7 @@ use super::{
     Checked, LIST_ITEMS, NAME_CHARS, NAME_PART_CHARS, NATIONALITIES, RECORD_BYTES, as_reason, at,
     at_most_chars, at_most_items, old_id, personal_id, refuse, within,
 };
+use crate::fields::{Fields, PROVENANCE_NUMBER, RESIDENCE_SINCE_NUMBER};
 use crate::level::{CHANGES, HIGHEST, has_current_rules};
 use crate::matching::is_without_country;
 use crate::{date, identifier, text};
@@ -43,48 +45,48 @@ const DAY_MS: u64 = 86_400_000;
 /// Validates a whole record before it is stored, ignoring `uid` and `record_revision`. `prefix` is the record's path in the
 /// request, usually "person". Fields that callers may not write are checked elsewhere, so links and merged records pass here.
 pub fn person(person: &Person, prefix: &str) -> Checked {
-    person_after(None, person, prefix, HIGHEST)
+    person_after(Fields::ALL, person, prefix, HIGHEST)
 }
 
-/// Like [`person()`], for a record that replaces `before`. Unchanged parts are skipped, because they were validated when `before`
-/// was stored. `level` is the cluster version under which the command is decided.
-pub(crate) fn person_after(before: Option<&Person>, person: &Person, prefix: &str, level: u32) -> Checked {
+/// Like [`person()`], for a record in which some fields have `changed`. The other parts are skipped, because they were validated when
+/// they were stored. `level` is the cluster version under which the command is decided.
+pub(crate) fn person_after(changed: Fields, person: &Person, prefix: &str, level: u32) -> Checked {
     let p = person;
     /// Whether any of these fields differs, or there was no earlier record.
     macro_rules! changed {
-        ($($field:ident),+) => { before.is_none_or(|before| $(before.$field != p.$field)||+) };
+        ($($field:ident),+) => { $(changed.has(PersonField::$field))||+ };
     }
-    if changed!(birth_name, other_names) {
+    if changed!(BirthName, OtherNames) {
         birth_name(p.birth_name.as_ref(), &at(prefix, "birth_name"), level)?;
         other_names(&p.other_names, &at(prefix, "other_names"))?;
     }
-    if changed!(birth_date, gender, personal_id, cancelled_personal_ids, old_id_numbers, physical_status) {
+    if changed!(BirthDate, Gender, PersonalId, CancelledPersonalIds, OldIdNumbers, PhysicalStatus) {
         numbers(p, prefix)?;
     }
-    if changed!(nationalities) {
+    if changed!(Nationalities) {
         nationalities(&p.nationalities, &at(prefix, "nationalities"), level)?;
     }
     if changed!(
-        birth_place,
-        birth_registration_place,
-        place_of_origin,
-        permanent_residence,
-        current_residence,
-        temporary_residences,
-        absence
+        BirthPlace,
+        BirthRegistrationPlace,
+        PlaceOfOrigin,
+        PermanentResidence,
+        CurrentResidence,
+        TemporaryResidences,
+        Absence
     ) {
         address::residences(p, prefix)?;
     }
-    if changed!(permanent_residence, permanent_residence_since) {
+    if changed!(PermanentResidence) || changed.contain(RESIDENCE_SINCE_NUMBER) {
         address::residence_since(p, prefix, level)?;
     }
-    if changed!(relations, marital_status, residence_file_no, household_role, physical_status) {
+    if changed!(Relations, MaritalStatus, ResidenceFileNo, HouseholdRole, PhysicalStatus) {
         family::family(p, prefix, level)?;
     }
-    if changed!(ethnicity, ethnicity_name, religion, blood_type, phone_numbers, email_addresses, extensions) {
+    if changed!(Ethnicity, EthnicityName, Religion, BloodType, PhoneNumbers, EmailAddresses, Extensions) {
         traits::traits(p, prefix)?;
     }
-    if changed!(credentials, eid_account, provenance) {
+    if changed!(Credentials, EidAccount) || changed.contain(PROVENANCE_NUMBER) {
         papers::papers(p, prefix, level)?;
     }
     super::protection::all(&p.protections, || at(prefix, "protections"))?;

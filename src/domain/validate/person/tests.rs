@@ -459,7 +459,10 @@ fn incremental_validation_equals_full_validation() {
                     after.copy_field(*one, from);
                     after.copy_field(*other, from);
                     let whole = person(&after, "person");
-                    assert_eq!(person_after(Some(before), &after, "person", HIGHEST), whole);
+                    assert_eq!(
+                        person_after(Fields::changed(Some(before), &after), &after, "person", HIGHEST),
+                        whole
+                    );
                     *(if whole.is_ok() { &mut taken } else { &mut refused }) += 1;
                 }
             }

@@ -210,7 +210,10 @@ impl EntryBuilder<'_> {
             DecodedEntry::Nothing => {}
             DecodedEntry::Batch(batch) => replies = self.commands(id, batch)?,
             DecodedEntry::Membership(membership) => self.membership(id, membership)?,
-            DecodedEntry::Changes(changes) => took_effect = self.write(id, changes)?,
+            DecodedEntry::Changes(changes) => {
+                self.tables.rows.decided.clone_from(&changes.decided);
+                took_effect = self.write(id, changes)?;
+            }
         }
         self.end(id);
         Ok(Outcome { replies, took_effect })

@@ -223,7 +223,8 @@ impl Decider {
         let entry = InFlight { hash: position.chain_hash, rows };
         let decided = Decided { id, changes: changes.encode_to_vec(), replies };
         let records = replaced.into_iter().map(|(_, record)| record).collect();
-        let prepared = PreparedEntry::decided(decided.changes.clone().into(), changes, records);
+        let prepared =
+            PreparedEntry::decided(decided.changes.clone().into(), changes, entry.rows.clone(), records);
         Ok(Evaluated { decided, entry, prepared, position, earliest_expiry })
     }
 }

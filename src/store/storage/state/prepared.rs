@@ -16,6 +16,7 @@ use parking_lot::Mutex;
 use prost::{DecodeError, Message};
 
 use super::generation::Generation;
+use super::rows::Rows;
 use super::staged::Tables;
 use super::tables::{Table, id_key};
 use crate::storage::error::StorageError;
@@ -34,14 +35,16 @@ pub(super) type Record = Arc<[u8]>;
 pub(super) struct PreparedEntry {
     encoded: Bytes,
     pub changes: Changes,
+    /// The rows, if this node has decided them. `changes` shares their buffer.
+    pub decided: Option<Arc<Rows>>,
     /// The records in `changes.replaced`, once they are known to have those checksums.
     records: OnceLock<Vec<Record>>,
 }
 
 impl PreparedEntry {
     /// An entry that this node has decided.
-    pub fn decided(encoded: Bytes, changes: Changes, records: Vec<Record>) -> Self {
-        Self { encoded, changes, records: records.into() }
+    pub fn decided(encoded: Bytes, changes: Changes, rows: Arc<Rows>, records: Vec<Record>) -> Self {
+        Self { encoded, changes, decided: Some(rows), records: records.into() }
     }
 
     /// The records that the entry replaces; `None` if one of them differs in these tables. The tables must include every entry that
@@ -88,7 +91,12 @@ impl PreparedEntries {
         #[cfg(test)]
         crate::testing::counts::add(|counts| &mut counts.parsed_entries);
         let changes = Changes::decode(encoded.clone())?;
-        Ok(Arc::new(PreparedEntry { encoded: encoded.clone(), changes, records: OnceLock::new() }))
+        Ok(Arc::new(PreparedEntry {
+            encoded: encoded.clone(),
+            changes,
+            decided: None,
+            records: OnceLock::new(),
+        }))
     }
 
     /// Keeps an entry that is about to be applied. Ignores one that cannot be decoded, which `apply` reports.

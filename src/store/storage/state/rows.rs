@@ -65,8 +65,12 @@ pub(super) struct Rows {
     bytes: Vec<u8>,
     /// The offset in `bytes` of the current entry's first row.
     entry_begin: usize,
-    /// The hash of what precedes the current entry's rows.
-    hash: Sha256,
+    /// What precedes the current entry's rows in its hash.
+    header: ([u8; 32], LogId),
+    /// The hash after the last entry.
+    hash: [u8; 32],
+    /// The rows of the current entry when this node decided it. Comparing them is much faster than hashing them again.
+    pub decided: Option<Arc<Rows>>,
     /// By table number: the position in `rows` of the last row with each key, except for rows that are never looked up.
     index: [BTreeMap<Key, usize>; Table::ALL.len() + 1],
 }
@@ -122,17 +126,27 @@ impl Rows {
     /// Starts an entry. The following rows belong to it.
     pub fn begin(&mut self, hash_before: &[u8; 32], entry: LogId) {
         self.entry_begin = self.bytes.len();
-        self.hash = Sha256::new();
-        self.hash.update(hash_before);
-        for part in [entry.term, entry.leader_id, entry.index] {
-            self.hash.update(part.to_be_bytes());
-        }
+        self.header = (*hash_before, entry);
     }
 
     /// Completes the entry and returns the hash after it.
     pub fn end(&mut self) -> [u8; 32] {
         let begin = std::mem::replace(&mut self.entry_begin, self.bytes.len());
-        std::mem::take(&mut self.hash).chain_update(&self.bytes[begin..]).finalize()
+        let ((before, entry), bytes) = (self.header, &self.bytes[begin..]);
+        self.hash = match self.decided.take().filter(|it| it.header == self.header && it.bytes == bytes) {
+            Some(decided) => decided.hash,
+            None => {
+                #[cfg(test)]
+                crate::testing::counts::add(|counts| &mut counts.hashed_entries);
+                let id = [entry.term, entry.leader_id, entry.index].map(u64::to_be_bytes);
+                Sha256::new()
+                    .chain_update(before)
+                    .chain_update(id.as_flattened())
+                    .chain_update(bytes)
+                    .finalize()
+            }
+        };
+        self.hash
     }
 
     /// Writes a message as a row.

@@ -43,6 +43,13 @@ pub(in crate::command) fn follow<V: View>(
             );
         }
     }
+    let mut has_requests = !referrals.is_empty();
+    for person in relocated(&applied.effects) {
+        has_requests |= !files.about(person.uid)?.is_empty();
+    }
+    if !has_requests {
+        return Ok(());
+    }
     files.view.apply(&applied.effects);
     for person in relocated(&applied.effects) {
         for filed in files.about(person.uid)? {

@@ -76,11 +76,20 @@ fn patch_takes_six_rows_and_few_lookups_encodings_and_allocations() {
     // The leader looks up the request id, and the record for the decision and for the history. It encodes the record, the time of
     // the change, the reply and the audit record. Each node also encodes its position.
     let (lookups, encoded_rows) = (3 * WRITES, 4 * WRITES + 1);
-    assert_eq!(on_leader, Counts { lookups, decoded_rows: WRITES, encoded_rows, ..Counts::default() });
+    assert_eq!(
+        on_leader,
+        Counts { lookups, decoded_rows: WRITES, encoded_rows, hashed_entries: 1, ..Counts::default() }
+    );
     assert_eq!(
         on_follower,
-        Counts { lookups: WRITES, encoded_rows: 1, parsed_entries: 1, ..Counts::default() }
+        Counts {
+            lookups: WRITES,
+            encoded_rows: 1,
+            parsed_entries: 1,
+            hashed_entries: 1,
+            ..Counts::default()
+        }
     );
     let each = [by_leader, by_follower].map(|all| all.div_ceil(WRITES));
-    assert!(each[0] <= 83 && each[1] <= 4, "allocations per write: {each:?}");
+    assert!(each[0] <= 76 && each[1] <= 4, "allocations per write: {each:?}");
 }
