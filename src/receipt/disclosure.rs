@@ -29,8 +29,8 @@ pub struct Disclosure {
 
 /// Creates a disclosure. The salt must be random.
 pub fn salted(salt: [u8; SALT], name: &str, value: Value) -> Disclosure {
-    let parts = Value::from(vec![Value::from(BASE64URL.encode(salt)), Value::from(name), value]);
-    let text = BASE64URL.encode(parts.to_string());
+    let parts = serde_json::to_vec(&(BASE64URL.encode(salt), name, value)).expect("a value is JSON");
+    let text = BASE64URL.encode(parts);
     Disclosure { hash: hash(&text), text }
 }
 

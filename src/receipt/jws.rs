@@ -27,10 +27,14 @@ struct Named {
 pub fn sign(pair: &Ed25519KeyPair, kid: &str, payload: &[u8]) -> String {
     let header = Header { alg: ALGORITHM.to_owned(), kid: kid.to_owned(), typ: TYPE.to_owned() };
     let header = serde_json::to_vec(&header).expect("three texts are JSON");
-    let mut text = format!("{}.{}", BASE64URL.encode(header), BASE64URL.encode(payload));
+    // Base64 adds a third, and a signature has 86 characters.
+    let mut text = String::with_capacity((header.len() + payload.len()) * 4 / 3 + 96);
+    BASE64URL.encode_string(header, &mut text);
+    text.push('.');
+    BASE64URL.encode_string(payload, &mut text);
     let signature = pair.sign(text.as_bytes());
     text.push('.');
-    text.push_str(&BASE64URL.encode(signature));
+    BASE64URL.encode_string(signature, &mut text);
     text
 }
 

@@ -1,6 +1,8 @@
 //! Builds and signs a receipt. An [`Issuer`] exists before the read, an [`Unsigned`] receipt after it, and the signature comes
 //! last, because it covers the position of the audit record.
 
+use std::cell::RefCell;
+
 use dancu_domain::level;
 use dancu_proto::json::word;
 use dancu_proto::registry::{Caveat, Receipt, ResponseMeta, VerificationOutcome};
@@ -17,6 +19,12 @@ const EARLIER_MAX_BYTES: usize = 64 << 10;
 
 /// An upper bound on the size of a JWS without its payload: the header, the signature and the separators.
 const ENVELOPE_BYTES: usize = 256;
+
+/// Enough for the payload of a typical verification.
+const PAYLOAD_BYTES: usize = 1280;
+
+/// What the payload has in place of the audit record's position: the longest one, so that the size check holds for the real one.
+const UNKNOWN_POSITION: &[u8] = b"18446744073709551615}";
 
 /// Why a receipt cannot be issued.
 #[derive(Debug, PartialEq, Eq)]
@@ -42,6 +50,19 @@ pub fn version_for(method: &str, cluster_version: u32) -> Result<u32, NotIssued>
     }
 }
 
+/// A new salt from the system's generator. One system call provides many, because it costs far more than their bytes.
+fn salt() -> Option<[u8; 16]> {
+    thread_local! {
+        static UNUSED: RefCell<Vec<[u8; 16]>> = const { RefCell::new(Vec::new()) };
+    }
+    UNUSED.with_borrow_mut(|unused| {
+        if unused.is_empty() {
+            unused.extend_from_slice(random::<2048>().ok()?.as_chunks().0);
+        }
+        unused.pop()
+    })
+}
+
 /// The parts of a receipt that are known when the request arrives.
 pub struct Issuer {
     signer: Signer,
@@ -54,7 +75,8 @@ pub struct Issuer {
 /// A receipt that lacks only the position of its audit record and its signature.
 pub struct Unsigned {
     signer: Signer,
-    content: Content,
+    /// The JSON of its [`Content`].
+    payload: Vec<u8>,
     disclosures: Vec<String>,
 }
 
@@ -83,15 +105,15 @@ impl Issuer {
         let absent = ResponseMeta::default();
         let meta = statement.meta.unwrap_or(&absent);
         let caveats = statement.caveats.iter().filter_map(|it| Caveat::try_from(*it).ok());
-        let mut disclosures = Vec::new();
+        let mut disclosures = Vec::with_capacity(8);
         let mut disclose = |name: &str, value| {
-            let disclosure = disclosure::salted(random().map_err(|_| NotIssued::NoRandomness)?, name, value);
+            let disclosure = disclosure::salted(salt().ok_or(NotIssued::NoRandomness)?, name, value);
             disclosures.push(disclosure.text);
             Ok::<_, NotIssued>(disclosure.hash)
         };
         let mut hashes = vec![
             disclose(SUBJECT, json!(statement.subject))?,
-            disclose("request_sha256", json!(request_sha256))?,
+            disclose("request_sha256", request_sha256.into())?,
             disclose("record_revision", json!(meta.record_revision))?,
         ];
         let mut verdicts = Vec::new();
@@ -133,30 +155,33 @@ impl Issuer {
             all_match: statement.all_match,
             verdicts,
             values,
-            // The longest position, so that the size check holds for the real one.
             audit: AuditPosition { node_id: signer.node_id, position: u64::MAX },
             hashes,
             hash: HASH.to_owned(),
         };
-        Unsigned { signer, content, disclosures }.within_size_limit()
+        Unsigned::new(signer, &content, disclosures)
     }
 }
 
 impl Unsigned {
-    fn within_size_limit(self) -> Result<Self, NotIssued> {
-        let max_bytes = if self.content.version >= 3 { MAX_BYTES } else { EARLIER_MAX_BYTES };
-        let payload = (json!(self.content).to_string().len() * 4).div_ceil(3);
-        let disclosures: usize = self.disclosures.iter().map(|text| text.len() + 1).sum();
-        if ENVELOPE_BYTES + payload + disclosures > max_bytes {
+    fn new(signer: Signer, content: &Content, disclosures: Vec<String>) -> Result<Self, NotIssued> {
+        let max_bytes = if content.version >= 3 { MAX_BYTES } else { EARLIER_MAX_BYTES };
+        let mut payload = Vec::with_capacity(PAYLOAD_BYTES);
+        serde_json::to_writer(&mut payload, content).expect("texts and numbers are JSON");
+        let disclosed: usize = disclosures.iter().map(|text| text.len() + 1).sum();
+        if ENVELOPE_BYTES + (payload.len() * 4).div_ceil(3) + disclosed > max_bytes {
             return Err(NotIssued::TooLarge { max_bytes });
         }
-        Ok(self)
+        Ok(Self { signer, payload, disclosures })
     }
 
     /// Signs the receipt. `position` is the position of the audit record in the node's log.
     pub fn sign(self, position: u64) -> Receipt {
-        let Self { signer, mut content, disclosures } = self;
-        content.audit.position = position;
-        Receipt { jws: signer.sign(&content), disclosures }
+        let Self { signer, mut payload, disclosures } = self;
+        // Only hashes follow the position, so no text of the caller can be taken for it.
+        let at = payload.windows(UNKNOWN_POSITION.len()).rposition(|part| part == UNKNOWN_POSITION);
+        let at = at.expect("every payload has a position");
+        payload.splice(at..at + UNKNOWN_POSITION.len() - 1, position.to_string().into_bytes());
+        Receipt { jws: signer.sign(&payload), disclosures }
     }
 }

@@ -24,7 +24,7 @@ use prost::Message as _;
 use ring::rand::SystemRandom;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 
-use super::{Content, jws, thumbprint};
+use super::{jws, thumbprint};
 use crate::storage::error::StorageError;
 use crate::storage::{codec, files};
 
@@ -216,8 +216,7 @@ pub struct Signer {
 
 impl Signer {
     /// The signed receipt.
-    pub(super) fn sign(&self, content: &Content) -> String {
-        let payload = serde_json::to_vec(content).expect("texts and numbers are JSON");
-        jws::sign(&self.pair.keys, &self.pair.kid, &payload)
+    pub(super) fn sign(&self, payload: &[u8]) -> String {
+        jws::sign(&self.pair.keys, &self.pair.kid, payload)
     }
 }

@@ -87,7 +87,9 @@ attestable! {
 
 fn claims<'a>(request: &'a VerifyRequest, response: &'a VerifyResponse) -> Statement<'a> {
     let subject = request.subject.as_ref();
-    let card = subject.and_then(|subject| dancu_domain::card::parse(&subject.card_qr, "").ok());
+    let card = subject
+        .filter(|it| !it.card_qr.is_empty())
+        .and_then(|subject| dancu_domain::card::parse(&subject.card_qr, "").ok());
     let issued_on = card.map(|card| named("issued_on", card.issued_on));
     Statement {
         values: Vec::from_iter(issued_on),

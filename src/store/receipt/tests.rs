@@ -472,3 +472,25 @@ fn key_set_is_standard_with_periods_of_use() {
     }
     KeySet::parse(b"[]").unwrap_err();
 }
+
+#[test]
+fn receipt_takes_few_allocations_and_a_new_salt_for_each_value() {
+    let (signer, (mut request, mut response)) = (Signer::new(), asked());
+    let lookalike = format!("{}}}", u64::MAX);
+    let issue = |request: &VerifyRequest, response: &VerifyResponse| {
+        let issuer = Issuer::new(signer.keyring.signer().unwrap(), request, &lookalike);
+        issuer.attest(request.statement(response), HIGHEST).unwrap().sign(17)
+    };
+    // The first receipt initializes what later ones share.
+    issue(&request, &response);
+    let allocations = allocation_counter::measure(|| drop(issue(&request, &response))).count_total;
+    assert!(allocations <= 95, "{allocations}");
+
+    let claims = &mut request.subject.as_mut().unwrap().claims;
+    (*claims, response.verdicts) = (vec![claims[0].clone(); 130], vec![response.verdicts[0].clone(); 130]);
+    let receipt = issue(&request, &response);
+    let salts = receipt.disclosures.iter().map(|text| decoded(text)[0].to_string());
+    assert_eq!(salts.collect::<std::collections::BTreeSet<_>>().len(), 133);
+    let content = check(&whole(&receipt, &[]), &signer.keys()).unwrap().content;
+    assert_eq!((content.audit.position, &content.agency), (17, &lookalike));
+}
