@@ -135,7 +135,7 @@ impl Ceiling {
         let get = move |channel, client, call| get(channel, grpc::some_key(client, call, keys), size);
         match work {
             Work::Read(_) => {
-                grpc::closed_loop(plan, &self.channels, || self.processes.cpu_seconds(), get).await
+                grpc::generate(plan, None, &self.channels, || self.processes.cpu_seconds(), get).await
             }
             other => Err(format!("there is no {} here", other.name())),
         }

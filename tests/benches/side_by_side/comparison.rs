@@ -1,17 +1,15 @@
 //! Starts all the systems that the benchmark compares, and measures them in rounds. In each round, every system gets one timed
 //! run (a *turn*) of every workload.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
-
-use bytes::Bytes;
 
 use super::baseline::Ceiling;
 use super::dancu::Dancu;
 use super::etcd::Etcd;
 use super::grpc::Loop;
 use super::postgres::Postgres;
-use super::sample::{Results, System, Work};
+use super::sample::{Results, Sample, System, Work};
 
 /// Size of a value in bytes, about that of a record.
 pub const VALUE: usize = 600;
@@ -55,13 +53,60 @@ impl Pace {
     }
 }
 
+/// The other systems, as far as they are installed.
+#[derive(Default)]
+pub struct Baselines {
+    etcd: Option<Etcd>,
+    postgres: Option<Postgres>,
+    /// Their versions, after dancu's.
+    pub versions: Vec<String>,
+}
+
+impl Baselines {
+    /// Starts them, and fills them with keys.
+    pub async fn start(folder: &Path, keys: u64) -> Result<Self, String> {
+        let mut versions = vec![version()];
+        let mut has = |name: &str, found: Option<String>| {
+            match &found {
+                Some(version) => step(&format!("starting {version} with three replicas")),
+                None => {
+                    step(&format!("WITHOUT {name}, which is not installed: see scripts/baselines --help"));
+                }
+            }
+            found.map(|version| versions.push(version)).is_some()
+        };
+        let (mut etcd, mut postgres) = (None, None);
+        if has("etcd", Etcd::version()) {
+            etcd = Some(Etcd::start(&part(folder, "etcd")?, keys, vec![0x5a; VALUE].into()).await?);
+        }
+        if has("PostgreSQL", Postgres::version()) {
+            postgres = Some(Postgres::start(&part(folder, "postgres")?, keys, VALUE)?);
+        }
+        Ok(Self { etcd, postgres, versions })
+    }
+
+    /// One turn; `None` if the system is not among them.
+    pub async fn measure(&self, system: System, work: Work, plan: Loop) -> Option<Result<Sample, String>> {
+        match system {
+            System::Etcd => Some(self.etcd.as_ref()?.measure(work, plan).await),
+            System::Postgres => Some(self.postgres.as_ref()?.measure(work, plan)),
+            _ => None,
+        }
+    }
+}
+
+/// Creates a subdirectory.
+fn part(folder: &Path, name: &str) -> Result<PathBuf, String> {
+    let part = folder.join(name);
+    std::fs::create_dir_all(&part).map_err(|e| format!("{}: {e}", part.display())).map(|()| part)
+}
+
 /// All measured systems.
 pub struct Contest {
     dancu: Dancu,
     /// Three nodes with all the security features of a production cluster.
     guarded: Option<Dancu>,
-    etcd: Option<Etcd>,
-    postgres: Option<Postgres>,
+    baselines: Baselines,
     ceiling: Option<Ceiling>,
     /// Their versions.
     pub versions: Vec<String>,
@@ -70,37 +115,13 @@ pub struct Contest {
 impl Contest {
     /// Starts all systems and fills them with people and keys.
     pub async fn set_up(folder: &Path, people: u64) -> Result<Self, String> {
-        let part = |name: &str| {
-            let part = folder.join(name);
-            std::fs::create_dir_all(&part).map_err(|e| format!("{}: {e}", part.display())).map(|()| part)
-        };
-        let mut versions = vec![version()];
+        let part = |name| part(folder, name);
         step("starting dancu: three nodes, and three with all guards");
         let dancu = Dancu::start(&part("dancu")?, people).await?;
         let guarded = Some(Dancu::start_guarded(&part("with-guards")?, people).await?);
         let ceiling = Some(Ceiling::start(&part("ceiling")?, people, VALUE)?);
-        let mut etcd = None;
-        match Etcd::version() {
-            None => step("WITHOUT etcd, which is not installed: apt-get install etcd-server"),
-            Some(version) => {
-                step(&format!("starting {version}: three nodes"));
-                let value: Bytes = vec![0x5a; VALUE].into();
-                etcd = Some(Etcd::start(&part("etcd")?, people, value).await?);
-                versions.push(version);
-            }
-        }
-        let mut postgres = None;
-        match Postgres::version() {
-            None => step(
-                "WITHOUT PostgreSQL, which is not installed: apt-get install postgresql postgresql-contrib",
-            ),
-            Some(version) => {
-                step(&format!("starting {version}: a primary and two standbys"));
-                postgres = Some(Postgres::start(&part("postgres")?, people, VALUE)?);
-                versions.push(version);
-            }
-        }
-        Ok(Self { dancu, guarded, etcd, postgres, ceiling, versions })
+        let baselines = Baselines::start(folder, people).await?;
+        Ok(Self { dancu, guarded, ceiling, versions: baselines.versions.clone(), baselines })
     }
 
     /// Runs the rounds. Systems that are compared are measured one after the other.
@@ -124,7 +145,7 @@ impl Contest {
             self.turn(Dancu, Work::ReadBesideWrites, pace.plan(256), results).await;
         }
         // The remaining measurements concern only dancu.
-        (self.guarded, self.etcd, self.postgres, self.ceiling) = (None, None, None, None);
+        (self.guarded, self.baselines, self.ceiling) = Default::default();
     }
 
     /// One turn of each system that is compared with etcd's writes.
@@ -146,11 +167,7 @@ impl Contest {
             },
             // Measured separately: see `background`.
             System::Busy => None,
-            System::Etcd => match &self.etcd {
-                Some(etcd) => Some(etcd.measure(work, plan).await),
-                None => None,
-            },
-            System::Postgres => self.postgres.as_ref().map(|postgres| postgres.measure(work, plan)),
+            System::Etcd | System::Postgres => self.baselines.measure(system, work, plan).await,
             System::Ceiling => match &self.ceiling {
                 Some(ceiling) => Some(ceiling.measure(work, plan).await),
                 None => None,

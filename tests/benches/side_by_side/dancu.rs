@@ -217,7 +217,8 @@ impl Dancu {
     /// `dancu bench` on these nodes.
     pub fn tool(&self, arguments: &[&str]) -> Command {
         let endpoints = self.fleet.client_addresses().join(",");
-        let mut tool = Command::new(program());
+        // Built like this program, which generates the baselines' load. The measured binary may be optimized further.
+        let mut tool = Command::new(env!("CARGO_BIN_EXE_dancu"));
         tool.args(["--json", "bench", "-e", &endpoints, &format!("--people={}", self.people)])
             .args(arguments)
             .env_remove("DANCU_ENDPOINTS")
@@ -241,6 +242,7 @@ pub async fn run(mut tool: Command) -> Result<Value, String> {
 /// The arguments for a workload.
 fn arguments(work: Work) -> Vec<&'static str> {
     match work {
+        Work::Mismatches | Work::Receipts => unreachable!("`traffic` generates these"),
         Work::Read(_) => vec!["verify"],
         // dancu's client also sends its writes to the leader.
         Work::Write(_) => vec!["write", "--target=leader"],

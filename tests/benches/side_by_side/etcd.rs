@@ -70,7 +70,7 @@ pub struct Etcd {
     processes: Processes,
     /// Connections to all nodes, the leader first.
     channels: Vec<Channel>,
-    /// The same number of connections, all to the leader, for writes.
+    /// Connections to the leader, for writes.
     to_leader: Vec<Channel>,
     keys: u64,
     value: Bytes,
@@ -83,9 +83,16 @@ impl Etcd {
         Some(format!("etcd {}", text.lines().next()?.rsplit(' ').next()?))
     }
 
-    /// Starts three nodes and writes the keys.
+    /// Starts three nodes, writes the keys, and finds the best numbers of connections.
     pub async fn start(folder: &Path, keys: u64, value: Bytes) -> Result<Self, String> {
-        Self::start_far(folder, keys, value, Ok).await
+        let etcd = Self::start_far(folder, keys, value, Ok).await?;
+        let fastest = async |pool: &[Channel], work: Work| {
+            let measure = async |channels: &[Channel], plan| etcd.measure_on(channels, work, plan).await;
+            grpc::fastest(&work.name(), pool, measure).await
+        };
+        let channels = fastest(&etcd.channels, Work::Read(256)).await?;
+        let to_leader = fastest(&etcd.to_leader, Work::Write(256)).await?;
+        Ok(Self { channels, to_leader, ..etcd })
     }
 
     /// Like `start`, but each node advertises the peer address that `far` derives from its real one.
@@ -122,7 +129,8 @@ impl Etcd {
         }
         let addresses: Vec<String> = clients.iter().map(|port| format!("127.0.0.1:{port}")).collect();
         let addresses = leader_first(addresses).await?;
-        let (channels, to_leader) = (grpc::channels(&addresses)?, grpc::channels(&addresses[..1])?);
+        let pool = |addresses| grpc::pool(addresses, &dancu::client::Certificates::default());
+        let (channels, to_leader) = (pool(&addresses)?, pool(&addresses[..1])?);
         let etcd = Self { processes, channels, to_leader, keys, value };
         etcd.fill().await?;
         Ok(etcd)
@@ -157,13 +165,13 @@ impl Etcd {
                 let get = move |channel, client, call| {
                     get(channel, grpc::some_key(client, call, keys), value.len())
                 };
-                grpc::closed_loop(plan, channels, cpu, get).await
+                grpc::generate(plan, None, channels, cpu, get).await
             }
             Work::Write(_) => {
                 let put = move |channel, client, call| {
                     put(channel, grpc::some_key(client, call, keys), value.clone())
                 };
-                grpc::closed_loop(plan, channels, cpu, put).await
+                grpc::generate(plan, None, channels, cpu, put).await
             }
             other => Err(format!("there is no {} here", other.name())),
         }

@@ -185,7 +185,7 @@ pub fn rows(results: &Results) -> Vec<Row> {
     use System::{Ceiling, Dancu, Etcd, Guarded, Postgres};
     use Work::{BatchRead, Read, ReadAtLeader, ReadAtLearner, StreamRead, StreamWrite, Write};
     let rates = [
-        ("Verify, 256 clients", (Dancu, Read(256)), (Etcd, Read(256)), Some(3.5)),
+        ("Verify, 256 clients", (Dancu, Read(256)), (Etcd, Read(256)), Some(2.0)),
         ("Verify, 64 clients", (Dancu, Read(64)), (Ceiling, Read(64)), Some(0.85)),
         ("PatchPerson, 256 clients", (Dancu, Write(256)), (Etcd, Write(256)), Some(1.2)),
         ("PatchPerson, 256 clients, with all guards", (Guarded, Write(256)), (Etcd, Write(256)), Some(1.1)),
@@ -218,6 +218,29 @@ pub fn rows(results: &Results) -> Vec<Row> {
     rows.extend(ELSEWHERE.map(|(goal, option)| Row { goal: goal.to_owned(), ..nothing(option) }));
     rows.sort_by_key(|row| !row.goal.contains('='));
     rows
+}
+
+/// The rates of `agencies`.
+pub fn agencies(results: &Results, clients: u32) -> Vec<Row> {
+    let (read, write) = (Work::Read(clients), Work::Write(clients));
+    let row = |(name, work, other, least): (_, _, _, Option<f64>)| {
+        ratio(
+            results,
+            name,
+            (RATE, Unit::PerSecond),
+            [(System::Guarded, work), other],
+            least.map(Bound::AtLeast),
+        )
+    };
+    let rates = [
+        ("Verify", read, (System::Etcd, read), Some(2.0)),
+        ("Verify", read, (System::Postgres, read), None),
+        ("with a quota and 10% mismatches", Work::Mismatches, (System::Guarded, read), Some(0.8)),
+        ("also with receipts", Work::Receipts, (System::Guarded, read), Some(0.5)),
+        ("PatchPerson", write, (System::Etcd, write), Some(1.2)),
+        ("PatchPerson", write, (System::Postgres, write), None),
+    ];
+    rates.map(row).into()
 }
 
 /// The share of throughput that remains with mutual TLS, permissions, the audit trail and encryption at rest.

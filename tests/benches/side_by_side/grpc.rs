@@ -1,4 +1,4 @@
-//! A closed-loop gRPC load generator that needs no generated code: a call is defined by the method's path and its request and
+//! A gRPC load generator that needs no generated code: a call is defined by the method's path and its request and
 //! response messages.
 
 use std::future::Future;
@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dancu::cli::lab::bench::load::{Load, Plan};
+use dancu::client::Certificates;
 use prost::Message;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
@@ -13,15 +14,46 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status};
 use tonic_prost::ProstCodec;
 
+use super::comparison::note;
 use super::sample::Sample;
 
 /// Number of shared HTTP/2 connections, as in `dancu bench`.
 const CONNECTIONS: usize = 6;
 
-/// This many connections, distributed over servers at `host:port`, with the settings of dancu's own client.
+/// The numbers of connections among which [`fastest`] chooses.
+const POOL_SIZES: [usize; 3] = [3, 6, 12];
+
+/// [`CONNECTIONS`] connections without TLS.
 pub fn channels(addresses: &[String]) -> Result<Vec<Channel>, String> {
-    let addresses = addresses.iter().cycle().take(CONNECTIONS);
-    addresses.map(|address| dancu::client::channel(address, None).map_err(|e| e.to_string())).collect()
+    Ok(pool(addresses, &Certificates::default())?[..CONNECTIONS].to_vec())
+}
+
+/// The largest pool of connections, distributed over servers at `host:port`, with the settings of dancu's own client.
+pub fn pool(addresses: &[String], certificates: &Certificates) -> Result<Vec<Channel>, String> {
+    let addresses = addresses.iter().cycle().take(POOL_SIZES[POOL_SIZES.len() - 1]);
+    addresses
+        .map(|address| {
+            dancu::client::channel(address, certificates.agency.as_ref()).map_err(|e| e.to_string())
+        })
+        .collect()
+}
+
+/// The part of a pool with which a workload is fastest.
+pub async fn fastest(
+    name: &str,
+    pool: &[Channel],
+    measure: impl AsyncFn(&[Channel], Loop) -> Result<Sample, String>,
+) -> Result<Vec<Channel>, String> {
+    let plan = Loop { clients: 256, warm_up: Duration::from_millis(500), measure: Duration::from_secs(1) };
+    let mut best = (0.0, POOL_SIZES[0]);
+    for size in POOL_SIZES {
+        let rate = measure(&pool[..size], plan).await?.per_s;
+        if rate > best.0 {
+            best = (rate, size);
+        }
+    }
+    note(&format!("{name}: fastest with {} connections", best.1));
+    Ok(pool[..best.1].to_vec())
 }
 
 /// Waits until a server accepts connections.
@@ -60,10 +92,11 @@ pub struct Loop {
     pub measure: Duration,
 }
 
-/// Runs calls in a closed loop. `ask` makes a call, given the client number and the call number. `cpu_seconds` returns the
-/// servers' CPU time so far.
-pub async fn closed_loop<F>(
+/// Runs calls in a closed loop, or at a fixed rate. `ask` makes a call, given the client number and the call number. `cpu_seconds`
+/// returns the servers' CPU time so far.
+pub async fn generate<F>(
     plan: Loop,
+    rate: Option<f64>,
     channels: &[Channel],
     cpu_seconds: impl Fn() -> f64,
     ask: impl Fn(Channel, usize, u64) -> F + Send + Sync + 'static,
@@ -73,7 +106,7 @@ where
 {
     let Loop { clients, warm_up, measure } = plan;
     let ask = Arc::new(ask);
-    let plan = Plan { clients: clients as usize, rate: None, warm_up, measure };
+    let plan = Plan { clients: clients as usize, rate, warm_up, measure };
     let load = Load::start(&plan, |number, seat| {
         let (ask, channel) = (ask.clone(), channels[number % channels.len()].clone());
         async move {

@@ -7,6 +7,7 @@
 //! | `comparison` | Starts all systems and measures them one after another, in repeated rounds. |
 //! | `dancu`, `etcd`, `postgres` | Each runs the named system with three replicas, and generates its load. |
 //! | `baseline` | Runs a minimal tonic service over one RocksDB database, as an upper bound for the speed of reads. |
+//! | `agencies`, `traffic` | Measure what banks and communes send, with all security features. |
 //! | `guards` | Compares a cluster that has all security features with one that has none. |
 //! | `distance` | Measures failover time and request latency with simulated network latency. |
 //! | `gaps` | Measures how long verifications pause during a failover. |
@@ -17,7 +18,7 @@
 //! | `lookups` | Measures verifications that miss the caches: in a large registry, and on a slow disk. |
 //! | `background`, `statistics` | Measure how a backup, a joining node or a statistics scan affects clients. |
 //! | `restore` | Restores a week of archived Raft log from a slow object store. |
-//! | `grpc` | Generates closed-loop load with raw gRPC requests. |
+//! | `grpc` | Generates load with raw gRPC requests. |
 //! | `machine` | Starts processes and measures their resource usage. |
 //! | `sample`, `goals`, `plot` | Summarize the results, compare them with the goals, and plot them. |
 //!
@@ -26,6 +27,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod agencies;
 mod background;
 mod baseline;
 mod comparison;
@@ -47,6 +49,7 @@ mod sample;
 mod scaling;
 mod statistics;
 mod sustained;
+mod traffic;
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -117,6 +120,9 @@ struct Args {
     /// Only measure writes with 256 clients beside etcd, in 15 turns of two seconds
     #[arg(long, conflicts_with_all = ["grown", "background", "guards", "distance", "feed", "sustained"])]
     writes: bool,
+    /// Only measure what agencies send, with all security features: a bank's mix, writes, a commune's search, and reads at a distance
+    #[arg(long, conflicts_with_all = ["grown", "background", "guards", "distance", "feed", "sustained", "writes"])]
+    agencies: bool,
     /// Directory for all data, on a real disk [default: the system's temporary directory]
     #[arg(long)]
     data: Option<PathBuf>,
@@ -207,6 +213,9 @@ async fn measure(args: &Args) -> Result<(), String> {
         let outcome = sustained::measure(folder, people, &pace).await?;
         return report_outcome(args, (&pace, begun), people, outcome, "sustained.json");
     }
+    if args.agencies {
+        return agencies(args, (&pace, begun), folder).await;
+    }
     if args.writes {
         return writes(args, (&pace, begun), folder).await;
     }
@@ -258,6 +267,19 @@ async fn measure(args: &Args) -> Result<(), String> {
     };
     report(args, (&pace, begun), &found, "summary.json")?;
     plots(args, &results)
+}
+
+async fn agencies(args: &Args, how: (&Pace, Instant), folder: &Path) -> Result<(), String> {
+    let (Outcome { rows, figures, troubles }, systems) =
+        agencies::measure(folder, args.people, how.0).await?;
+    let found = Findings {
+        systems: &systems,
+        keys: args.people,
+        rows: &rows,
+        figures: figures.into(),
+        troubles: &troubles,
+    };
+    report(args, how, &found, "agencies.json")
 }
 
 /// Compares only the writes, in enough turns for a stable ratio.

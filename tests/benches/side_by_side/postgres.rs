@@ -4,13 +4,18 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::OnceLock;
 
+use super::comparison::note;
 use super::grpc::Loop;
 use super::machine::{children, cpu_seconds, free_ports, run};
 use super::sample::{Sample, Work};
 
 /// The user to run PostgreSQL as if this program runs as root, because PostgreSQL refuses to run as root.
 const USER: &str = "postgres";
+
+/// The numbers of connections that are tried. Each one has its own process, so a real service shares a pool among its clients.
+const POOL_SIZES: [u32; 4] = [4, 8, 32, 64];
 
 /// A primary, its standbys, and a table with the keys.
 pub struct Postgres {
@@ -19,6 +24,8 @@ pub struct Postgres {
     port: u16,
     /// The data directories of the primary and the standbys.
     data: Vec<PathBuf>,
+    /// The best numbers of connections for selects and for updates.
+    pools: [OnceLock<u32>; 2],
 }
 
 impl Postgres {
@@ -64,7 +71,7 @@ impl Postgres {
                 ));
             }
         }
-        Ok(Self { programs, folder: folder.to_path_buf(), port, data: Vec::new() })
+        Ok(Self { programs, folder: folder.to_path_buf(), port, data: Vec::new(), pools: Default::default() })
     }
 
     fn start_primary(&mut self, more_settings: &str) -> Result<(), String> {
@@ -127,31 +134,79 @@ impl Postgres {
         fs::write(self.folder.join("put.sql"), put).map_err(|e| e.to_string())
     }
 
-    /// Prepared selects or updates by key. Selects only use the primary.
+    /// Prepared selects or updates by key, with the best number of connections. Selects only use the primary.
     pub fn measure(&self, work: Work, plan: Loop) -> Result<Sample, String> {
-        let script = match work {
-            Work::Read(_) => "get.sql",
-            Work::Write(_) => "put.sql",
+        let (script, pool) = match work {
+            Work::Read(_) => ("get.sql", &self.pools[0]),
+            Work::Write(_) => ("put.sql", &self.pools[1]),
             other => return Err(format!("there is no {} here", other.name())),
         };
+        let mut best = (0.0, POOL_SIZES[0]);
+        if pool.get().is_none() {
+            for size in POOL_SIZES {
+                let rate = self.pgbench(script, size, 1, 1)?.per_s;
+                if rate > best.0 {
+                    best = (rate, size);
+                }
+            }
+            note(&format!("PostgreSQL, {script}: fastest with {} connections", best.1));
+        }
+        let [warm_up, seconds] = [plan.warm_up, plan.measure].map(|time| time.as_secs_f64().ceil() as usize);
+        self.pgbench(script, *pool.get_or_init(|| best.1), warm_up, seconds)
+    }
+
+    /// The rate leaves out the first `warm_up` seconds, in which new processes map the shared buffers. The CPU time includes them.
+    fn pgbench(
+        &self,
+        script: &str,
+        connections: u32,
+        warm_up: usize,
+        seconds: usize,
+    ) -> Result<Sample, String> {
         let before = self.cpu_seconds();
-        let port = self.port.to_string();
-        let seconds = plan.measure.as_secs().max(1);
-        let text = run(self
-            .program("pgbench")
-            .args(["-h", "127.0.0.1", "-p", &port, "-U", USER, "-n", "-M", "prepared", "-j", "2"])
-            .args(["-c", &plan.clients.to_string(), "-T", &seconds.to_string(), "-f"])
-            .arg(self.folder.join(script))
-            .arg("postgres"))?;
+        let mut pgbench = self.program("pgbench");
+        pgbench
+            .args([
+                "-h",
+                "127.0.0.1",
+                "-p",
+                &self.port.to_string(),
+                "-U",
+                USER,
+                "-n",
+                "-M",
+                "prepared",
+                "-j",
+                "2",
+                "-P",
+                "1",
+            ])
+            .args([
+                "-c",
+                &connections.to_string(),
+                "-T",
+                &(warm_up + seconds).to_string(),
+                "-f",
+                script,
+                "postgres",
+            ]);
+        let output = pgbench.output().map_err(|e| format!("cannot start pgbench: {e}"))?;
         let used = self.cpu_seconds() - before;
-        let number = |name: &str| {
-            let line = text.lines().find_map(|line| line.trim().strip_prefix(name));
-            line.and_then(|line| line.split_whitespace().next()?.parse::<f64>().ok())
+        let text =
+            [output.stdout, output.stderr].map(|it| String::from_utf8_lossy(&it).into_owned()).concat();
+        let numbers = |name: &'static str, word: usize| {
+            text.lines().filter_map(move |line| {
+                line.strip_prefix(name)?.split_whitespace().nth(word)?.parse::<f64>().ok()
+            })
         };
-        let per_s = number("tps = ").ok_or_else(|| format!("pgbench tells no rate: {text}"))?;
-        let operations = number("number of transactions actually processed: ").unwrap_or_default();
-        let cpu_us = Some(used * 1e6 / operations.max(1.0));
-        Ok(Sample { per_s, cpu_us, operations, ..Sample::default() })
+        let all = numbers("number of transactions actually processed: ", 0)
+            .next()
+            .filter(|_| output.status.success());
+        let all = all.ok_or_else(|| format!("pgbench failed: {text}"))?;
+        // Each line of progress has the rate of one second. The last second may have no line.
+        let operations = all - numbers("progress: ", 2).take(warm_up).sum::<f64>();
+        let cpu_us = Some(used * 1e6 / all.max(1.0));
+        Ok(Sample { per_s: operations / seconds as f64, cpu_us, operations, ..Sample::default() })
     }
 
     /// The total CPU time of all servers so far, including running and exited child processes.
@@ -198,9 +253,11 @@ fn append(file: &Path, text: &str) -> Result<(), String> {
     fs::write(file, all).map_err(|e| format!("{}: {e}", file.display()))
 }
 
-/// The directory of PostgreSQL's programs. Debian has one per version.
+/// The directory of PostgreSQL's programs: one in `PATH`, or else the newest of Debian's.
 fn programs() -> Option<PathBuf> {
-    let versions = fs::read_dir("/usr/lib/postgresql").ok()?.flatten();
-    let folders = versions.map(|version| version.path().join("bin"));
-    folders.filter(|folder| folder.join("initdb").exists() && folder.join("pgbench").exists()).max()
+    let has_all = |folder: &PathBuf| folder.join("initdb").exists() && folder.join("pgbench").exists();
+    std::env::split_paths(&std::env::var_os("PATH")?).find(has_all).or_else(|| {
+        let versions = fs::read_dir("/usr/lib/postgresql").ok()?.flatten();
+        versions.map(|version| version.path().join("bin")).filter(has_all).max()
+    })
 }

@@ -77,6 +77,11 @@ pub async fn load(folder: &Path, people: u64, file: Option<&Path>) -> Result<(Da
     load_on(|_| {}, folder, people, file, Setup::default()).await
 }
 
+/// Like [`load`] with a generator, and with all security features.
+pub async fn load_guarded(folder: &Path, people: u64) -> Result<Dancu, String> {
+    Ok(load_on(|_| {}, folder, people, None, Setup { tls: true, ..Setup::default() }).await?.0)
+}
+
 /// Like [`load`] with a generator, but without the security features, and with replies that expire after a minute.
 pub async fn load_for_writes(folder: &Path, people: u64) -> Result<Dancu, String> {
     let change = |fleet: &mut Fleet| {

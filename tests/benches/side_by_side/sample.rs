@@ -40,6 +40,10 @@ impl System {
 pub enum Work {
     /// One person or key per call, linearizable if the system supports it; with this many clients.
     Read(u32),
+    /// `Read` with a quota, of which a tenth does not match.
+    Mismatches,
+    /// The same with receipts.
+    Receipts,
     /// One change of one person or key per call; with this many clients.
     Write(u32),
     /// `Write` with 256 clients, over write streams.
@@ -65,6 +69,8 @@ impl Work {
     pub fn name(self) -> String {
         match self {
             Self::Read(clients) => format!("read, {clients} clients"),
+            Self::Mismatches => "read, quota and mismatches".to_owned(),
+            Self::Receipts => "read, quota, mismatches and receipts".to_owned(),
             Self::Write(clients) => format!("write, {clients} clients"),
             Self::StreamWrite => "write, 256 clients on streams".to_owned(),
             Self::BatchRead => "read, 64 in a call".to_owned(),

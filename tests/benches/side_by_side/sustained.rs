@@ -21,8 +21,6 @@ use super::register::{self, TIMEOUT, check_disk_space};
 use super::sample::{Results, Sample, System, Work};
 
 const WORK: Work = Work::Write(256);
-/// PostgreSQL has a process for each client.
-const POSTGRES_CLIENTS: u32 = 64;
 /// More writes per second than the nodes accept, which determines the size of a sample.
 const MAX_PER_S: f64 = 12_000.0;
 
@@ -39,13 +37,13 @@ pub async fn measure(folder: &Path, people: u64, pace: &Pace) -> Result<Outcome,
         }
         None => None,
     };
-    let plan = |clients| Loop { clients, warm_up: Duration::ZERO, measure: pace.measure };
+    let plan = Loop { clients: 256, warm_up: Duration::ZERO, measure: pace.measure };
     let mut results = Results::default();
     for round in 0..=pace.rounds {
         step(&format!("round {round} of {}", pace.rounds));
-        let mut turns = vec![(System::Dancu, turn(&dancu, plan(256)).await)];
+        let mut turns = vec![(System::Dancu, turn(&dancu, plan).await)];
         if let Some(postgres) = postgres.as_ref().filter(|_| round > 0) {
-            let sample = postgres.measure(WORK, plan(POSTGRES_CLIENTS));
+            let sample = postgres.measure(WORK, plan);
             let ended = Instant::now();
             turns.push((
                 System::Postgres,
