@@ -291,7 +291,6 @@ async fn cluster_backup_and_copies_continue_after_records_that_are_lost_everywhe
     eventually("the province to know the person", TIMEOUT, has_person).await;
     let reads = async |group, count| assert_eq!(read(province.clone(), group, 1, count).await.len(), count);
     reads(1, 5).await;
-    run(&["audit", "checkpoint", "-e", &province]);
     archived(to).await;
     archived(to).await;
 
@@ -318,7 +317,8 @@ async fn cluster_backup_and_copies_continue_after_records_that_are_lost_everywhe
     cluster.node(0).kill().unwrap();
     reads(4, 2).await;
     let log = dancu::audit::folder(&cluster.node(1).config().data_dir, 2);
-    std::fs::remove_file(log.join(dancu::audit::log::segments::name(8))).unwrap();
+    let newest = dancu::audit::log::segments::list(&log).unwrap().pop().unwrap();
+    std::fs::remove_file(log.join(dancu::audit::log::segments::name(newest))).unwrap();
     reads(5, 4).await;
     cluster.restart(0).await;
     let is_copied = async || history(&voter, 1).await.filter(|reads| reads.len() == 11);
