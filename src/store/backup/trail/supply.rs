@@ -76,10 +76,16 @@ impl Supply {
             let Some(piece) = later.iter().find(|piece| piece.first <= from).copied() else {
                 return Ok(None);
             };
-            let source = &self.sources[piece.archive];
-            // A node that still runs may have merged the piece into another one.
-            let content = source.archive().place().get(&piece.name()).await?.ok_or("it no longer exists");
-            let slices = content.and_then(|content| decrypt(source, &piece, &content)).and_then(|excerpt| {
+            // A checkpoint that was signed after the upload of its records is in a later piece.
+            let signed_later = piece.signed.max(piece.first) + 1..=piece.end;
+            let carrier =
+                later.iter().filter(|it| signed_later.contains(&it.signed)).max_by_key(|it| it.signed);
+            let mut checkpoint = None;
+            if let Some(carrier) = carrier {
+                checkpoint = self.download(carrier).await?.ok().and_then(|mut it| it.checkpoints.pop());
+            }
+            let slices = self.download(&piece).await?.and_then(|mut excerpt| {
+                excerpt.checkpoints.extend(checkpoint);
                 Slices::of(excerpt)
                     .filter(|it| it.records() == (piece.first..piece.end))
                     .ok_or("it does not match its name")
@@ -89,6 +95,14 @@ impl Supply {
                 Err(why) => self.exclude(piece, why),
             }
         }
+    }
+
+    /// The inner error is the reason why the piece is unusable.
+    async fn download(&self, piece: &Piece) -> Result<Result<AuditExcerpt, &'static str>, BackupError> {
+        let source = &self.sources[piece.archive];
+        // A node that still runs may have merged the piece into another one.
+        let content = source.archive().place().get(&piece.name()).await?.ok_or("it no longer exists");
+        Ok(content.and_then(|content| decrypt(source, piece, &content)))
     }
 
     /// Notes that the following records belong to another segment.

@@ -236,6 +236,17 @@ async fn drill_reads_sealed_records_on_both_sides_of_a_hole() {
 }
 
 #[tokio::test]
+async fn fetch_sends_a_checkpoint_that_was_signed_after_the_upload_of_its_records() {
+    let (backup, mut cluster) = (Backup::new(), Cluster::default());
+    cluster.log(1).grow(9);
+    backup.take(ORIGIN, &cluster).await;
+    cluster.log(1).sign();
+    backup.take(ORIGIN, &cluster).await;
+    let mut supply = super::Supply::open(vec![backup.source(ORIGIN).await], ORIGIN).await.unwrap();
+    assert!(supply.read(1, 0, usize::MAX).await.unwrap() == Some(cluster.log(1).excerpt(0, 9)));
+}
+
+#[tokio::test]
 async fn damaged_piece_costs_the_shorter_side_of_the_log() {
     for (damaged, restored, gap) in [(1, (20, 50), (0, 20)), (3, (0, 30), (30, 50))] {
         let (backup, _) = five_pieces().await;
