@@ -193,4 +193,8 @@ impl Logs for Sources<'_> {
         let next = self.lists.iter().filter_map(|(_, listing)| listing.held(node_id).next(from));
         next.map(|held| held.start).min().unwrap_or(u64::MAX)
     }
+
+    fn sealed(&self, node_id: u64) -> u64 {
+        self.replica.state.audit_head(node_id).map_or(0, |head| head.end)
+    }
 }

@@ -47,6 +47,11 @@ pub trait Logs: Sync {
     fn next_readable(&self, _node_id: u64, from: u64) -> u64 {
         from
     }
+
+    /// The end of a log's catalog; 0 if it is unknown.
+    fn sealed(&self, _node_id: u64) -> u64 {
+        0
+    }
 }
 
 /// Writes the audit trail to one archive.
@@ -108,9 +113,13 @@ impl TrailArchiver {
             rounds.push(Round { archive: &self.archive, key: &self.key, source, owner, log, archived }.run());
         }
         let outcomes: Vec<_> = stream::iter(rounds).buffer_unordered(CONCURRENT_LOGS).collect().await;
-        let mut manifest = self.archive.trail_manifest().await?.unwrap_or_default();
+        let (mut manifest, mut ends) = self.archive.trail_manifest_and_ends().await?.unwrap_or_default();
+        for node_id in listing.logs.keys() {
+            let end = ends.sealed.entry(*node_id).or_default();
+            *end = source.sealed(*node_id).max(*end);
+        }
         manifest.update(listing);
-        self.archive.put_trail_manifest(&manifest).await?;
+        self.archive.put_trail_manifest(&manifest, &ends).await?;
         outcomes.into_iter().try_fold(true, |all, has_all| Ok(has_all? && all))
     }
 

@@ -40,6 +40,20 @@ pub struct LogState {
     pub known_at_ms: u64,
 }
 
+/// The end of each log's catalog. It is stored beside the fields of [`Manifest`], and earlier releases ignore it.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct CatalogEnds {
+    pub sealed: BTreeMap<u64, u64>,
+}
+
+#[derive(Serialize)]
+struct Stored<'a> {
+    #[serde(flatten)]
+    manifest: &'a Manifest,
+    #[serde(flatten)]
+    ends: &'a CatalogEnds,
+}
+
 impl Manifest {
     /// Adds a newer listing. Everything that was known about the sizes of the logs stays known.
     pub(super) fn update(&mut self, listing: Self) {
@@ -79,11 +93,26 @@ impl LogState {
 impl Archive {
     /// Reads the manifest. A corrupt one counts as absent, because it is rewritten every few seconds.
     pub(in crate::backup) async fn trail_manifest(&self) -> Result<Option<Manifest>, BackupError> {
-        Ok(self.place().get(MANIFEST).await?.and_then(|text| serde_json::from_slice(&text).ok()))
+        Ok(self.trail_manifest_and_ends().await?.map(|(manifest, _)| manifest))
     }
 
-    pub(super) async fn put_trail_manifest(&self, manifest: &Manifest) -> Result<(), BackupError> {
-        let text = serde_json::to_vec(manifest).expect("numbers and text can be written as JSON");
+    pub(super) async fn trail_manifest_and_ends(
+        &self,
+    ) -> Result<Option<(Manifest, CatalogEnds)>, BackupError> {
+        // Serde cannot read numeric keys within flattened fields.
+        let parse = |text: &[u8]| {
+            Some((serde_json::from_slice(text).ok()?, serde_json::from_slice(text).unwrap_or_default()))
+        };
+        Ok(self.place().get(MANIFEST).await?.and_then(|text| parse(&text)))
+    }
+
+    pub(super) async fn put_trail_manifest(
+        &self,
+        manifest: &Manifest,
+        ends: &CatalogEnds,
+    ) -> Result<(), BackupError> {
+        let text =
+            serde_json::to_vec(&Stored { manifest, ends }).expect("numbers and text can be written as JSON");
         self.place().put(MANIFEST, text).await
     }
 

@@ -25,7 +25,7 @@ pub struct TrailReport {
     /// When the backup was last compared with the logs on the central nodes, in milliseconds since 1970-01-01T00:00:00Z. `None` if
     /// that never happened, as in a backup that an earlier release wrote.
     pub newest_ms: Option<u64>,
-    /// The logs that have records. A drill lists the parts before and after lost segments separately.
+    /// The logs that have records. The parts before and after lost segments are listed separately.
     pub logs: Vec<TrailLog>,
     /// The parts of the logs that are missing.
     pub missing: Vec<AuditGap>,
@@ -149,10 +149,26 @@ impl TrailReport {
     }
 }
 
+/// A part of a log that can be restored on its own.
+pub(super) struct Part {
+    pub log: LogState,
+    /// The pieces up to `end`.
+    pub pieces: Vec<Piece>,
+    pub end: u64,
+}
+
 impl LogState {
-    /// The log as far as the central nodes had it. A backup of a running cluster cannot be expected to have more.
-    pub(super) fn on_central_nodes(self) -> Self {
-        Self { is_member: false, known: self.size, ..self }
+    /// The log as far as the central nodes had it, because a backup of a running cluster cannot be expected to have more. It is
+    /// split at each hole before `sealed`, since sealed records can be restored on both sides of a hole.
+    pub(super) fn parts(&self, pieces: &[Piece], sealed: u64) -> Vec<Part> {
+        let (stretches, mut next) = (pieces::stretches(pieces), self.first);
+        let holes = stretches.windows(2).filter(|pair| self.first < pair[0].end && pair[1].first <= sealed);
+        let part = |end: u64| {
+            let first = std::mem::replace(&mut next, end);
+            let log = Self { is_member: false, first, known: self.size.min(end), ..self.clone() };
+            Part { log, pieces: pieces.iter().filter(|piece| piece.end <= end).copied().collect(), end }
+        };
+        holes.map(|pair| pair[0].end).chain([u64::MAX]).map(part).collect()
     }
 }
 
@@ -164,14 +180,22 @@ impl Archive {
     /// `Store`.
     pub async fn trail(&self) -> Result<TrailReport, BackupError> {
         // Read this before listing the pieces, so that the records that it counts are in listed pieces.
-        let manifest = self.trail_manifest().await?.unwrap_or_default();
+        let (manifest, ends) = self.trail_manifest_and_ends().await?.unwrap_or_default();
         let found = self.trail_pieces().await?;
         let newest_ms = Some(manifest.at_ms).filter(|at_ms| *at_ms > 0);
         let mut report = TrailReport { newest_ms, backlog: manifest.backlog(), ..TrailReport::default() };
         for node_id in manifest.logs.keys().chain(found.keys()).collect::<BTreeSet<_>>() {
-            let log = manifest.logs.get(node_id).cloned().unwrap_or_default().on_central_nodes();
+            let log = manifest.logs.get(node_id).cloned().unwrap_or_default();
             let pieces = found.get(node_id).map_or(&[][..], Vec::as_slice);
-            report.add(*node_id, &log, (pieces, pieces::longest(pieces, log.first).as_ref()), manifest.at_ms);
+            for Part { log, pieces, .. } in log.parts(pieces, ends.sealed.get(node_id).copied().unwrap_or(0))
+            {
+                report.add(
+                    *node_id,
+                    &log,
+                    (&pieces, pieces::longest(&pieces, log.first).as_ref()),
+                    manifest.at_ms,
+                );
+            }
         }
         Ok(report)
     }

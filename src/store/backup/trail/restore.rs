@@ -21,7 +21,7 @@ use prost::Message;
 use super::deferred::Deferred;
 use super::manifest::{LogState, Manifest};
 use super::pieces::{self, Piece, Stretch};
-use super::report::TrailReport;
+use super::report::{Part, TrailReport};
 use crate::audit::archive::Archive as Copies;
 use crate::audit::gaps::{self, Present};
 use crate::audit::merkle::Frontier;
@@ -170,17 +170,11 @@ pub(in crate::backup) async fn verify(
     let at_ms = reader.report.newest_ms.unwrap_or(0);
     for node_id in reader.node_ids() {
         let (log, pieces) = reader.plan(node_id);
-        let (log, sealed) = (log.on_central_nodes(), cluster.sealed.get(&node_id).copied().unwrap_or(0));
-        // Sealed records can be restored on both sides of a hole, so each side is read on its own.
-        let stretches = pieces::stretches(&pieces);
-        let holes = stretches.windows(2).filter(|pair| log.first < pair[0].end && pair[1].first <= sealed);
-        let mut first = log.first;
-        for end in holes.map(|pair| pair[0].end).chain([u64::MAX]) {
-            let part = LogState { first, known: log.known.min(end), ..log.clone() };
-            let pieces: Vec<_> = pieces.iter().filter(|piece| piece.end <= end).copied().collect();
-            let stretch = reader.read_log(node_id, &part, (pieces.clone(), end), &mut |_| ()).await?;
-            reader.report.add(node_id, &part, (&pieces, stretch.as_ref()), at_ms);
-            first = end;
+        for Part { log, pieces, end } in
+            log.parts(&pieces, cluster.sealed.get(&node_id).copied().unwrap_or(0))
+        {
+            let stretch = reader.read_log(node_id, &log, (pieces.clone(), end), &mut |_| ()).await?;
+            reader.report.add(node_id, &log, (&pieces, stretch.as_ref()), at_ms);
         }
     }
     Ok(reader.report)

@@ -81,8 +81,14 @@ impl Supply {
             let carrier =
                 later.iter().filter(|it| signed_later.contains(&it.signed)).max_by_key(|it| it.signed);
             let mut checkpoint = None;
-            if let Some(carrier) = carrier {
-                checkpoint = self.download(carrier).await?.ok().and_then(|mut it| it.checkpoints.pop());
+            if let Some(carrier) = carrier.copied() {
+                match self.download(&carrier).await? {
+                    Ok(mut excerpt) => checkpoint = excerpt.checkpoints.pop(),
+                    Err(why) => {
+                        self.exclude(carrier, why);
+                        continue;
+                    }
+                }
             }
             let slices = self.download(&piece).await?.and_then(|mut excerpt| {
                 excerpt.checkpoints.extend(checkpoint);

@@ -226,13 +226,33 @@ async fn lost_piece_is_reported_and_uploaded_again() {
 }
 
 #[tokio::test]
-async fn drill_reads_sealed_records_on_both_sides_of_a_hole() {
-    let (backup, _) = five_pieces().await;
-    backup.archive(ORIGIN).place().delete(&[backup.pieces(2).await[3].name()]).await.unwrap();
-    let known = ClusterLogs { sealed: [(2, 40)].into(), ..state() };
-    let drilled = verify(&backup.source(ORIGIN).await, &known).await.unwrap();
-    assert_eq!(logs(&drilled), [(2, 0, 30, 30), (2, 40, 50, 50)]);
-    assert_eq!(missing(&drilled), [(2, 30, 40, false)]);
+async fn status_drill_and_restore_count_sealed_records_on_both_sides_of_a_hole() {
+    for (lost, first, end) in [(1, 10, 20), (2, 20, 30), (3, 30, 40)] {
+        let (backup, mut cluster) = five_pieces().await;
+        backup.archiver(ORIGIN, 0).archive(cluster.listing(), &SealedUntil(&cluster, 40)).await.unwrap();
+        // A node that lags behind the catalog writes the manifest last.
+        backup.take(ORIGIN, &cluster).await;
+        backup.archive(ORIGIN).place().delete(&[backup.pieces(2).await[lost].name()]).await.unwrap();
+        let known = sealed_at(&mut cluster, &[10, 20, 30, 40]);
+        let drilled = verify(&backup.source(ORIGIN).await, &known).await.unwrap();
+        assert_eq!(logs(&drilled), [(2, 0, first, first), (2, end, 50, 50)]);
+        assert_eq!(missing(&drilled), [(2, first, end, false)]);
+        assert_eq!(backup.archive(ORIGIN).trail().await.unwrap(), drilled);
+        let (restored, _) = backup.restore(ORIGIN, &known).await;
+        assert_eq!((restored.records() + restored.deferred, missing(&restored)), (40, missing(&drilled)));
+    }
+}
+
+struct SealedUntil<'a>(&'a Cluster, u64);
+
+impl super::Logs for SealedUntil<'_> {
+    async fn read(&self, node_id: u64, from: u64) -> Result<dancu_proto::store::AuditExcerpt, String> {
+        self.0.read(node_id, from).await
+    }
+
+    fn sealed(&self, _: u64) -> u64 {
+        self.1
+    }
 }
 
 #[tokio::test]
@@ -244,6 +264,11 @@ async fn fetch_sends_a_checkpoint_that_was_signed_after_the_upload_of_its_record
     backup.take(ORIGIN, &cluster).await;
     let mut supply = super::Supply::open(vec![backup.source(ORIGIN).await], ORIGIN).await.unwrap();
     assert!(supply.read(1, 0, usize::MAX).await.unwrap() == Some(cluster.log(1).excerpt(0, 9)));
+
+    backup.damage(backup.pieces(1).await[1]).await;
+    let mut supply = super::Supply::open(vec![backup.source(ORIGIN).await], ORIGIN).await.unwrap();
+    assert!(supply.read(1, 0, usize::MAX).await.unwrap().unwrap().checkpoints.is_empty());
+    assert_eq!(supply.problems().len(), 1);
 }
 
 #[tokio::test]
@@ -292,7 +317,11 @@ async fn restore_reads_the_archives_of_all_clusters_of_the_registry() {
     sibling.log(3).grow(9).sign();
     backup.take("third", &sibling).await;
     let stranger = Manifest { origin: "other".to_owned(), logs: [(9, LogState::default())].into(), at_ms: 1 };
-    backup.archive("other").put_trail_manifest(&stranger).await.unwrap();
+    backup
+        .archive("other")
+        .put_trail_manifest(&stranger, &super::manifest::CatalogEnds::default())
+        .await
+        .unwrap();
 
     let (report, node_id) = backup.restore(ORIGIN, &state()).await;
     assert_eq!((logs(&report), node_id), (vec![(1, 0, 10, 10), (3, 0, 4, 4)], 4));
