@@ -320,3 +320,21 @@ async fn used_folders_and_changed_files_are_refused_without_changes() {
     let (tally, node) = load(vec![file.clone()], folder.path()).await.unwrap();
     assert_eq!((tally.rejected(), node.persons), (2, 0));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn load_stores_one_spelling_of_a_plate_as_an_import_does() {
+    let folder = tempfile::tempdir().unwrap();
+    let owner = |(serial, plate): (u32, &str)| {
+        let (id, papers) =
+            (format!("001090{serial:06}"), json!([{ "type": "vehicle_registration", "number": plate }]));
+        let name = json!({ "family": "Lê", "given": "An" });
+        json!({ "personal_id": id, "birth_name": name, "birth_date": "1990", "gender": "male", "credentials": papers }).to_string()
+    };
+    let plates = ["29A-123.45", "29A12345", "29-A1-2345", "30B-555.55", "30B-55555", "51C-000.01"];
+    let file = folder.path().join("people.jsonl");
+    std::fs::write(&file, (1..).zip(plates).map(owner).collect::<Vec<_>>().join("\n")).unwrap();
+    let (expected, refused) = imported(&file, None, &folder.path().join("imported"));
+    assert_eq!(refused.into_keys().collect::<Vec<_>>(), [2, 5]);
+    assert_eq!(load(vec![file], folder.path()).await.unwrap().0.rejected(), 2);
+    assert_eq!(listing(&open(&folder.path().join("data"))), expected);
+}

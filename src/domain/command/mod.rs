@@ -97,6 +97,8 @@ use self::admin::{checkpoint, node, policy, receipt_key, recovery, restriction, 
 pub use self::records::numbers::entropy_bytes;
 pub use self::rules::couple::is_stated_spouse;
 pub use self::rules::identity::may_be_one;
+#[doc(hidden)]
+pub use self::rules::plates::unpunctuated_plate;
 pub use self::rules::shared_key::SharedKey;
 use self::transaction::context::{CommandContext, Origin};
 #[doc(hidden)]

@@ -30,10 +30,24 @@ pub(crate) fn check<V: View>(people: &Drafts<'_, V>, new: &Credential, field: &s
     Ok(())
 }
 
+/// The key of a plate without its punctuation, which all its spellings share; `None` for any other key.
+pub fn unpunctuated_plate(alias: &Alias) -> Option<Alias> {
+    match alias {
+        Alias::Credential { kind, number } if *kind == i32::from(CredentialType::VehicleRegistration) => {
+            Some(Alias::Credential { kind: *kind, number: unpunctuated(number) })
+        }
+        _ => None,
+    }
+}
+
+fn unpunctuated(number: &str) -> String {
+    number.chars().filter(|c| c.is_alphanumeric()).collect()
+}
+
 /// The usual spellings of a plate: a province of two digits, a series of letters that may end in a digit, and a serial number of
 /// four or five digits. Empty if the number has another form.
 fn spellings(number: &str) -> Vec<String> {
-    let plain: String = number.chars().filter(|c| c.is_alphanumeric()).collect();
+    let plain = unpunctuated(number);
     let Some((province, rest)) = plain.split_at_checked(2) else { return Vec::new() };
     let letters = rest.trim_end_matches(|c: char| c.is_ascii_digit());
     if letters.is_empty() || !letters.chars().all(char::is_alphabetic) {

@@ -10,7 +10,7 @@
 use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 
-use dancu_domain::command::{Alias, SharedKey};
+use dancu_domain::command::{Alias, SharedKey, unpunctuated_plate};
 use dancu_encryption::Files;
 use dancu_proto::registry::Person;
 use dancu_proto::store::{HolderRow, PersonalIdRow};
@@ -34,6 +34,9 @@ pub(super) const KINDS: [(u8, Option<SharedKey>); 6] = [
 const CANCELLED: u8 = 1;
 /// The person [claims](SharedKey::is_claimed_by) the key.
 const CLAIMED: u8 = 2;
+
+/// The key only serves to find conflicts, and is not stored.
+const TRANSIENT: u8 = 4;
 
 /// The size of an entry's header: length, flags and uid.
 const HEAD: usize = 2 + 1 + 8;
@@ -61,6 +64,9 @@ impl Keys {
     pub fn add_alias(&mut self, alias: &Alias, person: &Person) {
         let flags = if SharedKey::of(alias).is_claimed_by(person) { CLAIMED } else { 0 };
         self.add(&holder_key(alias, person.uid), person.uid, flags);
+        if let Some(plate) = unpunctuated_plate(alias).filter(|plate| plate != alias) {
+            self.add(&holder_key(&plate, person.uid), person.uid, flags | TRANSIENT);
+        }
     }
 
     /// Adds a person's rows of the index of residents.
@@ -118,6 +124,11 @@ impl Entry {
     /// True if the person claims the key.
     pub fn is_claim(&self) -> bool {
         self.flags & CLAIMED != 0
+    }
+
+    /// True if the alias table gets a row for the key.
+    pub fn is_stored(&self) -> bool {
+        self.flags & TRANSIENT == 0
     }
 
     /// Replaces the content of a buffer by the row's value.

@@ -117,9 +117,8 @@ impl Loader {
             let Reverse((entry, place)) = &mut *head;
             // A personal id has a single row. Contested people have no keys until they are decided on, so the first row is
             // enough.
-            if holders.as_mut().is_none_or(|holders| holders.add(entry))
-                || shared != Some(SharedKey::PersonalId)
-            {
+            let is_first = holders.as_mut().is_none_or(|holders| holders.add(entry));
+            if entry.is_stored() && (is_first || shared != Some(SharedKey::PersonalId)) {
                 if let Some(full) = file.take_if(|file| file.bytes() > FILE_BYTES) {
                     files.push(full.finish()?);
                 }
