@@ -30,17 +30,22 @@ pub struct Pending<Q: Attestable> {
 ///
 /// # Errors
 /// The errors of the method, `RECEIPT_UNAVAILABLE`, or `TOO_LARGE` if the receipt could not be verified because of its size.
-pub async fn serve<Q: Attestable>(
+pub fn serve<Q: Attestable>(
     call: &Lookup,
     mut request: Q,
     method: impl AsyncFnOnce(&Lookup, &mut Q) -> Result<Q::Response, Status>,
-) -> Result<Pending<Q>, Status> {
-    call.identify_reader(request.context())?;
-    let issuer = if request.take_receipt_flag() { Some(Box::new(begin(call, &request)?)) } else { None };
-    let response = method(call, &mut request).await?;
-    let Some(issuer) = issuer else { return Ok(Pending { response, receipt: None }) };
-    let unsigned = issuer.attest(request.statement(&response), cluster_version(call)?).map_err(rejection)?;
-    Ok(Pending { response, receipt: Some(Box::new(unsigned)) })
+) -> impl Future<Output = Result<Pending<Q>, Status>> {
+    let wants_receipt = request.take_receipt_flag();
+    // The future of an `async fn` would hold the request twice.
+    async move {
+        call.identify_reader(request.context())?;
+        let issuer = if wants_receipt { Some(Box::new(begin(call, &request)?)) } else { None };
+        let response = method(call, &mut request).await?;
+        let Some(issuer) = issuer else { return Ok(Pending { response, receipt: None }) };
+        let unsigned =
+            issuer.attest(request.statement(&response), cluster_version(call)?).map_err(rejection)?;
+        Ok(Pending { response, receipt: Some(Box::new(unsigned)) })
+    }
 }
 
 fn begin<Q: Attestable>(call: &Lookup, request: &Q) -> Result<Issuer, Status> {
