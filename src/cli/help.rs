@@ -44,6 +44,7 @@ fn groups() -> [(&'static str, &'static [&'static str]); 7] {
                 "household",
                 "request",
                 "residents",
+                "book",
                 "attributes",
                 "procedures",
                 "unit",

@@ -1,8 +1,8 @@
 //! Calls for change requests, and for the residents of a commune.
 
 use dancu_proto::registry::{
-    ChangeRequestResponse, DecideChangeRequestRequest, ListChangeRequestsResponse, ListResidentsRequest,
-    ListResidentsResponse, PersonField, PersonKey, Write,
+    ChangeRequestResponse, DecideChangeRequestRequest, ListChangeRequestsRequest, ListChangeRequestsResponse,
+    ListResidentsRequest, ListResidentsResponse, PersonField, PersonKey, Write,
 };
 
 use super::retry::Kind;
@@ -46,7 +46,14 @@ calls! {
     /// # Errors
     /// `OPERATION_NOT_PERMITTED`; when no endpoint responds within the deadline.
     read list_change_requests(submitted: bool, after: String, limit: u32) -> ListChangeRequestsResponse =
-        ListChangeRequests(ListChangeRequestsRequest { submitted, after, limit });
+        ListChangeRequests(ListChangeRequestsRequest { submitted, after, limit, ..Default::default() });
+
+    /// Like [`Client::list_change_requests`], with filters. The client fills in the request's context.
+    ///
+    /// # Errors
+    /// As [`Client::list_change_requests`], and `PERSON_NOT_FOUND`.
+    read find_change_requests(page: ListChangeRequestsRequest) -> ListChangeRequestsResponse =
+        ListChangeRequests(ListChangeRequestsRequest { ..page });
 }
 
 calls! {

@@ -132,6 +132,7 @@ mod error;
 mod feed;
 mod import;
 mod lineage;
+mod office;
 mod persons;
 mod policy;
 mod receipt;
@@ -157,6 +158,8 @@ pub use endpoints::{bare, channel};
 pub use error::{ClientError, Outcome};
 pub use feed::FeedSession;
 pub use import::ImportSession;
+#[doc(hidden)]
+pub use office::OfficerToken;
 pub use receipt::receipt_text;
 pub use verify_stream::VerifySession;
 #[doc(hidden)]
@@ -268,6 +271,7 @@ pub struct Client {
     /// Not in the options, because a new field would break the struct literals of existing callers.
     case_id: Arc<str>,
     cluster: Arc<KnownCluster>,
+    officer_token: Option<OfficerToken>,
 }
 
 impl Client {
@@ -283,6 +287,7 @@ impl Client {
             options: Arc::new(options),
             case_id: "".into(),
             cluster: Arc::default(),
+            officer_token: None,
         })
     }
 

@@ -246,7 +246,7 @@ impl Client {
             let timeout = self.attempt_timeout(kind, &attempts);
             let mut attempt = Request::new(request.clone());
             attempt.set_timeout(timeout);
-            self.cluster.attach(attempt.metadata_mut());
+            self.add_headers(attempt.metadata_mut());
             let status = match tokio::time::timeout(timeout, send(channel(&target).clone(), attempt)).await {
                 Ok(Ok(response)) => {
                     self.endpoints.mark_reached();

@@ -174,7 +174,7 @@ impl<Request: Clone, Answer> Session<Request, Answer> {
             let _ = sender.try_send(request.clone());
         }
         let mut requests = tonic::Request::new(ReceiverStream::new(requests));
-        self.client.cluster.attach(requests.metadata_mut());
+        self.client.add_headers(requests.metadata_mut());
         let answers = (self.spec.open)(&self.client, target.channel.clone(), requests).await?;
         self.client.learn(self.spec.kind, answers.metadata());
         Ok(Stream { target: target.clone(), sender, answers: answers.into_inner() })

@@ -26,7 +26,7 @@ use axum::extract::{Request, State};
 use axum::http::header::{
     CONTENT_LENGTH, CONTENT_TYPE, COOKIE, HOST, HeaderName, LOCATION, ORIGIN, SET_COOKIE,
 };
-use axum::http::{HeaderValue, Method, StatusCode, Uri};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Response};
 use dancu_client::request_id;
 use dancu_sha256::Sha256;
@@ -35,7 +35,7 @@ use parking_lot::Mutex;
 use tower::ServiceExt;
 
 use super::frame::language_of;
-use super::{Console, m};
+use super::{Console, m, pages};
 
 /// The secrets that authenticate a browser.
 pub struct SessionAuth {
@@ -84,6 +84,11 @@ impl SessionAuth {
         Self { address, token: Mutex::new(request_id()), session: request_id(), path }
     }
 
+    /// The console's pages, behind this authentication.
+    pub fn protect(self, console: Arc<Console>) -> Router {
+        Router::new().fallback(guard).with_state((Arc::new(self), console.clone(), pages::routes(console)))
+    }
+
     /// The one-time link that signs a browser in.
     pub fn link(&self) -> String {
         format!("http://{}/?once={}", self.address, self.token.lock())
@@ -98,9 +103,7 @@ impl SessionAuth {
         if request.method() == Method::GET && self.consume_token(request.uri().query()) {
             return Verdict::SignedIn;
         }
-        let cookies = header(COOKIE).unwrap_or_default().split("; ");
-        let mut ours = cookies.filter_map(|cookie| cookie.strip_prefix(self.cookie().as_str()));
-        if !ours.any(|session| secrets_match(session, &self.session)) {
+        if !cookies(request.headers(), &self.cookie()).any(|session| secrets_match(session, &self.session)) {
             return Verdict::Refused(StatusCode::FORBIDDEN, m::AUTH_NOT_SIGNED_IN);
         }
         let reads = matches!(*request.method(), Method::GET | Method::HEAD);
@@ -172,21 +175,34 @@ impl SessionAuth {
     }
 }
 
+/// The values of the cookies that begin with a name and `=`.
+pub fn cookies<'a>(headers: &'a HeaderMap, name: &'a str) -> impl Iterator<Item = &'a str> {
+    let all = headers.get_all(COOKIE).iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    all.filter_map(move |cookie| str::from_utf8(cookie).ok()?.trim().strip_prefix(name))
+}
+
 /// Compares secrets by their hashes, so that the timing reveals nothing about them.
-fn secrets_match(given: &str, secret: &str) -> bool {
+pub fn secrets_match(given: &str, secret: &str) -> bool {
     Sha256::digest(given) == Sha256::digest(secret)
 }
 
 /// The handler in front of all pages. A non-browser client that sends the cookie can also reach the pages without the session
 /// path.
-pub async fn guard(State((console, pages)): State<(Arc<Console>, Router)>, mut request: Request) -> Response {
-    let (auth, language) = (&console.auth, language_of(request.headers()));
-    let mut answer = match auth.authorize(&request) {
+async fn guard(
+    State((auth, console, pages)): State<(Arc<SessionAuth>, Arc<Console>, Router)>,
+    mut request: Request,
+) -> Response {
+    let language = language_of(request.headers());
+    let answer = match auth.authorize(&request) {
         Verdict::Admitted => {
             let inner = auth.strip_session_path(request.uri());
             let is_below = inner.is_some();
             if let Some(inner) = inner {
                 *request.uri_mut() = inner;
+            }
+            if console.roles.agency && pages::calls_as_agency(request.uri().path()) {
+                // A node of an earlier release describes nobody. The pages then offer everything.
+                console.user.refresh(&console.client).await.ok();
             }
             let Ok(answer) = pages.oneshot(request).await;
             if is_below { auth.prefix_links(answer).await } else { answer }
@@ -197,6 +213,11 @@ pub async fn guard(State((console, pages)): State<(Arc<Console>, Router)>, mut r
         }
         Verdict::Refused(status, text) => (status, within(language, || tr(text))).into_response(),
     };
+    secured(answer)
+}
+
+/// Adds the security headers.
+pub fn secured(mut answer: Response) -> Response {
     for (name, value) in SECURITY_HEADERS {
         answer.headers_mut().insert(name, HeaderValue::from_static(value));
     }

@@ -5,7 +5,7 @@ use std::future::poll_fn;
 use std::pin::pin;
 
 use axum::extract::FromRequestParts;
-use axum::http::header::COOKIE;
+use axum::http::header::ACCEPT_LANGUAGE;
 use axum::http::request::Parts;
 use axum::http::uri::PathAndQuery;
 use axum::http::{HeaderMap, StatusCode};
@@ -14,7 +14,7 @@ use dancu_ui::cluster::Finding;
 use dancu_ui::language::{self, Language, Text, localize, tr};
 use maud::{DOCTYPE, Markup, html};
 
-use super::{Console, Role, m};
+use super::{Console, Role, auth, hosted, m, pages};
 
 /// The user who requested a page: their language and the URL they are on.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,12 +49,14 @@ impl<S: Sync> FromRequestParts<S> for Reader {
     }
 }
 
-/// The language that the user has chosen, or else the language of this process.
+/// The language that the user has chosen. Otherwise it is Vietnamese if this process or the browser prefers that.
 pub fn language_of(headers: &HeaderMap) -> Language {
-    let cookies = headers.get(COOKIE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    match cookies.split("; ").find_map(|cookie| cookie.strip_prefix(COOKIE_NAME)) {
-        Some("vi") => Language::Vi,
-        Some("en") => Language::En,
+    // Browsers list their languages in the order of preference.
+    let accepted = headers.get(ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let mut tags = accepted.split(',').filter_map(|tag| tag.trim().split(['-', ';']).next());
+    match (auth::cookies(headers, COOKIE_NAME).next(), tags.find(|tag| ["vi", "en"].contains(tag))) {
+        (Some("en"), _) => Language::En,
+        (Some("vi"), _) | (_, Some("vi")) => Language::Vi,
         _ => language::chosen(),
     }
 }
@@ -111,21 +113,29 @@ impl Console {
                             a href=(page.path) aria-current=[(Some(*page) == tab).then_some("page")] { (tr(page.name)) }
                         }
                     }
-                    @if let Some(officer) = self.client.options().certificates.officer() {
-                        span.officer { (localize(m::FrameSignedIn { officer, agency: &officer.agency })) }
+                    @if self.roles.agency { (pages::shortcuts(self)) }
+                    @if let Some(officer) = self.user.proven(&self.client) {
+                        span.officer { (localize(m::FrameSignedIn { officer: &officer, agency: &officer.agency })) }
+                    }
+                    @if self.site.is_some() {
+                        form method="post" action=(hosted::SIGN_OUT) { button.link { (tr(m::HOSTED_SIGN_OUT)) } }
                     }
                     a.language href={ "/language/" (other) "?back=" (reader.path) } lang=(other) { (other_name) }
                 }
+                @if let Some(site) = &self.site {
+                    p.card #idle data-seconds=(site.idle.as_secs()) hidden { a href=(reader.path) { (tr(m::HOSTED_IDLE)) } }
+                }
                 p #gone role="alert" hidden {
-                    (tr(m::FRAME_CONSOLE_STOPPED))
+                    (tr(if self.site.is_some() { m::HOSTED_UNREACHABLE } else { m::FRAME_CONSOLE_STOPPED }))
                 }
                 main #content tabindex="-1" data-state=(state) {
+                    @if self.site.as_ref().is_some_and(|site| site.lacks_keys()) { p.finding.warning.notice { (tr(m::HOSTED_NEW_KEY)) } }
                     h1 { (content.title) }
                     (content.body)
                 }
             }
         };
-        document(reader, &content.title, body)
+        document(reader, &content.title, None, body)
     }
 
     /// Renders the 404 page.
@@ -135,8 +145,8 @@ impl Console {
     }
 }
 
-/// Wraps `body` in a complete HTML document.
-fn document(reader: &Reader, title: &str, body: Markup) -> Markup {
+/// Wraps `body` in a complete HTML document, from which the browser goes on to `next`.
+pub fn document(reader: &Reader, title: &str, next: Option<&str>, body: Markup) -> Markup {
     let tag = match reader.language {
         Language::En => "en",
         Language::Vi => "vi",
@@ -148,6 +158,7 @@ fn document(reader: &Reader, title: &str, body: Markup) -> Markup {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
+                @if let Some(next) = next { meta http-equiv="refresh" content={ "0;url=" (next) }; }
                 title { (title) " · dancu" }
                 link rel="icon" type="image/svg+xml" href="/assets/icon.svg";
                 link rel="stylesheet" href="/assets/style.css";
@@ -181,5 +192,23 @@ mod tests {
         };
         let reader = Reader { language: Language::Vi, path: String::new() };
         assert_eq!(tokio::join!(reader.write_async(title()), title()), ("Các nút", "Nodes"));
+    }
+
+    #[test]
+    fn browser_selects_the_language_until_the_user_chooses_one() {
+        for (accepted, cookie, expected) in [
+            ("vi-VN,vi;q=0.9,en;q=0.8", "", Language::Vi),
+            ("fr, vi;q=0.5", "", Language::Vi),
+            ("en-US,vi;q=0.5", "", Language::En),
+            ("vi", "other=1; dancu-language=en", Language::En),
+        ] {
+            let headers = [(ACCEPT_LANGUAGE, accepted), (axum::http::header::COOKIE, cookie)];
+            assert_eq!(
+                language_of(
+                    &headers.into_iter().map(|(name, value)| (name, value.parse().unwrap())).collect()
+                ),
+                expected
+            );
+        }
     }
 }

@@ -1,11 +1,13 @@
-//! `dancu console`: a local web application that shows the cluster, statistics, agencies and the registry in the user's browser.
+//! `dancu console`: a web application that shows the cluster, statistics, agencies and the registry in the user's browser.
 //!
-//! The browser connects to this process over HTTP on loopback. This process calls the nodes over gRPC, with the user's
+//! By default, the browser connects to this process over HTTP on loopback. This process calls the nodes over gRPC, with the user's
 //! certificates. The crate reaches a cluster only through the client library, and must not depend on a node's internals.
 //!
 //! | file | purpose |
 //! |---|---|
 //! | auth.rs | admits only a browser that opened the link printed in the terminal; sets security headers |
+//! | hosted/ | serves many officers over HTTPS instead, who sign in with OpenID Connect |
+//! | office.rs | the user's agency and its permissions, from which defaults and buttons follow |
 //! | watch.rs | polls every node in the background, so that status pages never wait for a node |
 //! | frame.rs | the layout that all pages share, in the user's language |
 //! | chart.rs | SVG charts |
@@ -15,12 +17,12 @@
 //!
 //! Nodes need no extra port, password or session for the console. A page can do exactly what the same certificates allow on the
 //! command line, and the audit trail records the same identity in both cases.
-//!
-//! Deliberately absent: access from other machines. Each user runs their own console with their own certificate.
 
 mod auth;
 mod chart;
 mod frame;
+mod hosted;
+mod office;
 mod pages;
 mod watch;
 
@@ -29,7 +31,7 @@ mod m {
     include!(concat!(env!("OUT_DIR"), "/messages.rs"));
 }
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -61,41 +63,42 @@ pub struct Args {
     /// Also open the link in the browser of this machine; other users here can see it until the browser has used it
     #[arg(long)]
     open: bool,
-    /// Name of the office that issues extracts [default: the console asks for it]
+    /// Name of the office that issues extracts [default: the agency's name]
     #[arg(long, env = "DANCU_OFFICE", value_name = "NAME", default_value = "", hide_default_value = true)]
     office: String,
+    #[command(flatten)]
+    hosted: hosted::Args,
 }
 
-/// The state that all pages share.
+/// The state that all pages of one user share.
 struct Console {
     client: Client,
-    auth: SessionAuth,
     watch: Arc<Watch>,
     roles: Roles,
     /// The menu entries available to these roles.
     menu: Vec<Tab>,
-    last_officer: pages::LastOfficer,
+    user: pages::User,
     /// The issuing office of the last extract.
     office: Mutex<String>,
     visits: pages::Visits,
     list_job: pages::JobSlot,
-    journal: pages::Journal,
+    /// Set in a hosted console.
+    site: Option<Arc<hosted::Shared>>,
 }
 
 impl Console {
-    fn new(address: SocketAddr, client: Client, watch: Arc<Watch>, office: String) -> Self {
+    fn new(client: Client, watch: Arc<Watch>, office: String) -> Self {
         let roles = Roles::of(&client);
         Self {
             client,
-            auth: SessionAuth::new(address),
             watch,
             roles,
             menu: pages::menu(roles).collect(),
-            last_officer: pages::LastOfficer::default(),
+            user: pages::User::default(),
             office: Mutex::new(office),
             visits: pages::Visits::default(),
             list_job: pages::JobSlot::default(),
-            journal: pages::Journal::default(),
+            site: None,
         }
     }
 }
@@ -165,6 +168,9 @@ impl Roles {
 /// If the port is in use or a certificate cannot be used.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let client = args.connect.client()?;
+    if args.hosted.is_enabled() {
+        return hosted::run(args.hosted, Watch::start(&args.connect, &client, false), client, output).await;
+    }
     let options = client.options();
     if let Some(officer) = options.certificates.officer().filter(|it| !it.agrees_with(&options.officer_id)) {
         return Err(Failure::Input(localize(m::TerminalOtherOfficer { officer })));
@@ -175,8 +181,9 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     })?;
     let address = listener.local_addr().map_err(Failure::fault)?;
     let watch = Watch::start(&args.connect, &client, Roles::of(&client).operator);
-    let console = Arc::new(Console::new(address, client, watch, args.office));
-    let link = console.auth.link();
+    let console = Arc::new(Console::new(client, watch, args.office));
+    let auth = SessionAuth::new(address);
+    let link = auth.link();
     output
         .result(|| json!({ "link": link }), || format!("{}\n\n  {link}\n", tr(m::TERMINAL_CONSOLE_OPEN)))?;
     if args.open {
@@ -191,7 +198,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         // Delete the uploaded list before the remaining responses are sent, because a second signal would cut the shutdown short.
         ended.list_job.replace(None);
     };
-    serve_routes(listener, pages::routes(console), stopped).await;
+    serve_routes(listener, auth.protect(console), stopped).await;
     Ok(ExitCode::SUCCESS)
 }
 

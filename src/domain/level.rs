@@ -53,6 +53,7 @@
 //! | | A merge unites facts. An event can name the fact that it corrects, date an adoption, or report an unregistered spouse's death. |
 //! | | Audit logs are sealed into segments, which a catalog lists. Expired guess budgets, consents and change requests are deleted. |
 //! | | Agencies can subscribe to people. Consents are listed by agency. Receipts attest the outcome of a verification. |
+//! | | Each office has a register book. ID tokens can prove officers. |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
@@ -163,7 +164,7 @@ pub fn added(level: u32) -> &'static str {
             "life events as dated facts, in any order, each of which can be annulled; communes and change requests"
         }
         VERSION_6 => {
-            "restricted provincial nodes, sealed audit segments, subscriptions, outcomes in receipts"
+            "restricted provincial nodes, sealed audit segments, subscriptions, outcomes in receipts, register books, single sign-on"
         }
         _ => "",
     }
@@ -186,6 +187,7 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::LiftGuesses(asked)) if asked.period.is_some() => VERSION_4,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),
         Some(Op::GrantConsent(grant)) => of_key(grant.key.as_ref()),
+        Some(Op::ApplyPolicies(asked)) if !asked.issuers.is_empty() => VERSION_6,
         Some(Op::ApplyPolicies(asked)) => {
             let agencies = asked.agencies.iter().map(of_agency);
             asked.policies.iter().map(of_policy).chain(agencies).max().unwrap_or_default().max(1)
@@ -297,7 +299,9 @@ fn credentials_in(write: &Write) -> &[Credential] {
 
 fn of_agency(agency: &Agency) -> u32 {
     let is_new = !agency.communes.is_empty() || agency.open_requests > 0;
-    needed_if(!agency.gateways.is_empty(), VERSION_4).max(needed_if(is_new, FACTS))
+    needed_if(!agency.gateways.is_empty(), VERSION_4)
+        .max(needed_if(is_new, FACTS))
+        .max(needed_if(!agency.issuer.is_empty() || !agency.officers.is_empty(), VERSION_6))
 }
 
 /// An older build would reject the policy or drop a restriction, and in cluster versions 0 and 1 every node decides.

@@ -74,6 +74,8 @@
 //! * Phonetic or edit-distance matching of names. The result of a verification must be explainable; see [`matching`].
 
 pub mod access;
+#[doc(hidden)]
+pub mod book;
 pub mod card;
 pub mod command;
 pub mod consistency;

@@ -28,9 +28,9 @@ use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    ChangeRequest, ChangeRequestAction as Action, ChangeRequestKind as Kind, ChangeRequestState as State,
-    DecideChangeRequestRequest, ErrorReason, Operation, PartialDate, Person, PersonField, Rejection,
-    SubmitChangeRequestRequest, UnitEdition, Write,
+    ChangeRequest, ChangeRequestAction as Action, ChangeRequestKind as Kind, ChangeRequestQueue as Queue,
+    ChangeRequestState as State, DecideChangeRequestRequest, ErrorReason, Operation, PartialDate, Person,
+    PersonField, Rejection, SubmitChangeRequestRequest, UnitEdition, Write,
 };
 
 use crate::policy::Licence;
@@ -125,6 +125,18 @@ pub fn submitter(request: &ChangeRequest) -> Option<&str> {
 /// Whether a request can take further steps.
 pub fn is_open(request: &ChangeRequest) -> bool {
     matches!(request.state(), State::Reported | State::UnderReview | State::AwaitingApproval)
+}
+
+/// The queue in which an officer of an agency finds an open request.
+pub fn queue_of(request: &ChangeRequest, (agency, officer): (&str, &str), now_ms: u64) -> Queue {
+    let is_own =
+        request.steps.last().is_some_and(|step| step.agency_id == agency && step.officer_id == officer);
+    match request.state() {
+        _ if now_ms > request.due_ms => Queue::Overdue,
+        State::AwaitingApproval if is_own => Queue::Proposed,
+        State::AwaitingApproval => Queue::ToApprove,
+        _ => Queue::Reported,
+    }
 }
 
 /// The reported fields that have not been corrected.

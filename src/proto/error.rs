@@ -172,6 +172,7 @@ pub fn doubt_message(doubt: Doubt) -> Option<Text> {
         Doubt::CitizenUnregistered => api::DOUBT_CITIZEN_UNREGISTERED,
         Doubt::FormerAddress => api::DOUBT_FORMER_ADDRESS,
         Doubt::EndsMarriage => api::DOUBT_ENDS_MARRIAGE,
+        Doubt::NumberUsed => api::DOUBT_NUMBER_USED,
         Doubt::Unspecified => return None,
     })
 }

@@ -9,6 +9,7 @@ pub mod config;
 pub mod cork;
 pub mod diagnostics;
 pub mod http;
+pub mod id_token;
 pub mod load_shed;
 pub mod machine;
 pub mod memory;

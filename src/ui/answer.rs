@@ -11,7 +11,8 @@ use std::process::ExitCode;
 
 use dancu_domain::date;
 use dancu_proto::registry::{
-    Consistency, GuessBudget, KeyResolution, PartialDate, ResponseMeta, Standing, WriteResponse, Written,
+    Consistency, Doubt, GuessBudget, KeyResolution, PartialDate, ResponseMeta, Standing, WriteResponse,
+    Written,
 };
 use serde_json::{Value, json};
 
@@ -159,7 +160,13 @@ pub fn written_text(written: &Written) -> String {
         text += &format!("\n{}", localize(m::AnswerOthersChanged { uids: others.join(", ") }));
     }
     for doubt in written.unusual() {
-        text += &format!("\n{}", localize(m::AnswerPleaseCheck { warning: words::doubt(doubt) }));
+        text += &format!("\n{}", notice(doubt));
     }
     text
+}
+
+/// Describes a warning that does not block its write.
+#[doc(hidden)]
+pub fn notice(doubt: Doubt) -> String {
+    localize(m::AnswerPleaseCheck { warning: words::doubt(doubt) })
 }

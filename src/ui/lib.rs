@@ -6,6 +6,7 @@
 
 pub mod answer;
 pub mod audit;
+pub mod book;
 pub mod cluster;
 pub mod connect;
 pub mod difference;

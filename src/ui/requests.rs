@@ -78,7 +78,7 @@ pub fn is_overdue(request: &ChangeRequest, now_ms: u64) -> bool {
 }
 
 /// The name of the kind of a write.
-pub fn kind_name(write: &Write) -> Text {
+fn kind_name(write: &Write) -> Text {
     audit::writes::kind_name(dancu_domain::command::kind_of_write(write))
 }
 

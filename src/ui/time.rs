@@ -47,6 +47,11 @@ fn instant(text: &str, of_day: Span) -> Result<u64, String> {
     u64::try_from(time.as_millisecond()).map_err(|_| localize(m::TIME_BEFORE_EPOCH))
 }
 
+/// The start of today in Viet Nam.
+pub fn midnight() -> u64 {
+    since(&today().to_string()).unwrap_or_default()
+}
+
 /// Today in Viet Nam.
 pub fn today() -> PartialDate {
     day_in_viet_nam(now_ms())

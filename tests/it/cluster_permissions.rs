@@ -18,11 +18,11 @@ use dancu::proto::registry::{
     CountPopulationRequest, CreatePerson, CreatePersonRequest, Credential, CredentialKey,
     CredentialStatusRequest, CredentialType, Death, DecideChangeRequestRequest, DiscloseAccessesRequest,
     EidLevel, Event, FindPersonsRequest, FollowRequest, GenerateUinRequest, GetChangeRequestRequest,
-    GrantConsentRequest, ImportRequest, IssueCredentialRequest, LegalBasis, ListChangeRequestsRequest,
-    ListConsentsRequest, ListResidentsRequest, LockEidRequest, MatchStrength, MergePersons,
-    MergePersonsRequest, NewPersonalId, Operation, PartialDate, PatchPerson, PatchPersonRequest, Person,
-    PersonField, PersonStatus, ReadAttributeSetRequest, ReadCredentialsRequest, ReadEidRequest,
-    ReadHouseholdRequest, ReadOptions, ReadPersonAttributesRequest, ReadPersonHistoryRequest,
+    GrantConsentRequest, ImportRequest, IssueCredentialRequest, LegalBasis, ListActsRequest,
+    ListChangeRequestsRequest, ListConsentsRequest, ListResidentsRequest, LockEidRequest, MatchStrength,
+    MergePersons, MergePersonsRequest, NewPersonalId, Operation, PartialDate, PatchPerson,
+    PatchPersonRequest, Person, PersonField, PersonStatus, ReadAttributeSetRequest, ReadCredentialsRequest,
+    ReadEidRequest, ReadHouseholdRequest, ReadOptions, ReadPersonAttributesRequest, ReadPersonHistoryRequest,
     ReadPersonRequest, RequestContext, ResolveIdentifierRequest, SetEidLevelRequest, SetPersonStatus,
     SetPersonStatusRequest, SetProtection, SetProtectionRequest, StreamedWrite, Subject,
     SubmitChangeRequestRequest, SubscribeRequest, SuspendAgencyRequest, UnlockEidRequest, UnsubscribeRequest,
@@ -41,12 +41,13 @@ use tonic::transport::Channel;
 use crate::cluster_roles::{Method, call, expected, methods, reason};
 
 /// Methods without personal data, which every agency may call.
-const OF_NOBODY: [&str; 8] = [
+const OF_NOBODY: [&str; 9] = [
     "Verification/VerifyReceipt",
     "AdminUnits/GetUnit",
     "AdminUnits/ConvertUnit",
     "UinManagement/CheckUinStructure",
     "DataAccess/ListAttributeSets",
+    "Office/DescribeCaller",
     "Policy/Explain",
     "Health/Check",
     "ServerReflection/ServerReflectionInfo",
@@ -175,6 +176,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
 fn messages_of_communes(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
     let (context, key) = (|| Some(context.clone()), || Some(api::by_uid(uid)));
     vec![
+        ("Office/ListActs", ListActsRequest { context: context(), ..Default::default() }.encode_to_vec().into()),
         ("Residents/ListResidents", ListResidentsRequest { context: context(), commune_code: "00004".to_owned(), ..Default::default() }.encode_to_vec().into()),
         ("ChangeRequests/SubmitChangeRequest", SubmitChangeRequestRequest { context: context(), key: key(), fields: vec![PersonField::BirthName.into()], evidence: "a passport".to_owned(), ..Default::default() }.encode_to_vec().into()),
         ("Subscriptions/Subscribe", SubscribeRequest { context: context(), feed: "tax".to_owned(), subscriptions: vec![Default::default()] }.encode_to_vec().into()),

@@ -21,7 +21,8 @@ use tonic::Code;
 /// The tests for reasons that a healthy new node never returns. They make real calls, with these exceptions. For NODE_FAULT, the
 /// test covers the mapping from disk faults to a status. For ID_SPACE_EXHAUSTED and RECEIPT_KEY_REFUSED, the tests cover the
 /// decision on a full registry. For approvals, and the state and the limits of change requests, they cover the decision too.
-const ELSEWHERE: [(ErrorReason, &str); 32] = [
+const ELSEWHERE: [(ErrorReason, &str); 33] = [
+    (ErrorReason::OfficerNotProven, "src/node/service/tests/live/licensed/sign_in.rs"),
     (ErrorReason::SubscriptionLimit, "src/node/service/tests/live/licensed/subscriptions.rs"),
     (ErrorReason::NotConfirmed, "src/node/service/tests/live/licensed/subscriptions.rs"),
     (ErrorReason::ApprovalRequired, "src/domain/command/writes/requests/tests.rs"),

@@ -121,7 +121,9 @@ async fn commune_lists_and_counts_only_its_own_residents() {
     clerk.fails(2, &["residents", "00004"], "commune");
     bank.fails(2, &["residents", "00070"], "list_residents");
     clerk.fails(1, &["person", "get", "001190000003"], "no such person");
-    let counted = clerk.shows(0, &["stats", "--by", "commune", "--exact", "--csv"]);
+    let (code, counted, note) =
+        command::run(clerk.arguments(&["stats", "--by", "commune", "--exact", "--csv"]));
+    assert!(code == 0 && note.contains("divided"), "{note}");
     assert!(counted.lines().any(|line| line.contains("00070") && line.ends_with(",2")), "{counted}");
     assert!(!counted.contains("00004"), "{counted}");
 
@@ -149,4 +151,104 @@ async fn doubt_about_a_death_marks_every_verdict_and_receipt() {
         let checked = command::run(who.arguments(&["receipt", "verify", &file])).1;
         assert!(checked.contains("is reviewing"), "{checked}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn register_book_numbers_each_act_once_and_follows_what_becomes_of_it() {
+    let cluster = Cluster::start(1, 0).await;
+    let [registrar, bank, clerk, chief] = agencies(&cluster);
+    let approved = |event: &[&str]| {
+        let proposal = clerk.does(&[&["event"], event, &["--propose"]].concat());
+        chief.does(&["request", "approve", proposal["request"]["id"].as_str().unwrap()])["written"]
+            .to_string()
+    };
+    let year = dancu_ui::time::today().year;
+    let (ids, own) =
+        (["001190000001", "001190000002", "001190000003", "001190000004"], format!("TLKT 7/{year}"));
+    for (id, document, is_noticed) in [
+        (ids[0], "", false),
+        (ids[1], &own, false),
+        (ids[2], "Giấy báo tử 90/2026", false),
+        (ids[3], &own, true),
+    ] {
+        create(&registrar, "Lan", id, "00070");
+        assert_eq!(
+            approved(&["death", id, "--on", "01/06/2026", "--document", document]).contains("number_used"),
+            is_noticed
+        );
+    }
+    approved(&["death", ids[1], "--on", "01/05/2026", "--document", &own]);
+    approved(&["annul-death", ids[2], "--reason", "another person", "--decision", "QĐ 1/2026"]);
+    registrar.does(&["event", "move", "--id", ids[2], "--to", "phường Ba Đình, Hà Nội"]);
+    let book = |who: &Clerk, arguments: &[&str]| {
+        let row =
+            |it: &Value| json!([it["number"], it["on"], it["person_uids"], it["duplicate"], it["annulled"]]);
+        who.does(arguments)["acts"].as_array().unwrap().iter().map(row).collect::<Vec<_>>()
+    };
+    let expected = [
+        json!([1, "2026-06-01", [1], false, false]),
+        json!([7, "2026-05-01", [2], false, false]),
+        json!([7, "2026-06-01", [4], true, false]),
+        json!([8, "2026-06-01", [], false, true]),
+    ];
+    assert_eq!(book(&clerk, &["book", "death"]), expected);
+    assert_eq!(book(&chief, &["book"]), [2, 3, 1, 0].map(|row| expected[row].clone()));
+    assert!(book(&clerk, &["book", "birth"]).is_empty() && book(&registrar, &["book"]).is_empty());
+    bank.fails(2, &["book"], "history");
+    assert_eq!(monthly(&clerk), "event,month,people death,2026-05,1 death,2026-06,2");
+}
+
+fn monthly(clerk: &Clerk) -> String {
+    let arguments: Vec<_> =
+        "stats --exact --events --from 2026-05 --until 2026-06 --by month --csv".split(' ').collect();
+    command::run(clerk.arguments(&arguments))
+        .1
+        .trim_start_matches('\u{feff}')
+        .lines()
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn slips_of_a_commune_are_noticed_before_approval_and_leave_its_counts() {
+    let cluster = Cluster::start(1, 0).await;
+    let [registrar, _, clerk, chief] = agencies(&cluster);
+    let run = |who: &Clerk, line: &str| who.does(&line.split('|').collect::<Vec<_>>());
+    let proposed = |line: &str| {
+        run(&clerk, &format!("event|{line}|--propose"))["request"]["id"].as_str().unwrap().to_owned()
+    };
+    let notices = |line: &str| chief.does(&["request", "show", &proposed(line)])["unusual"].clone();
+    for (id, gender, household, role) in [
+        (PERSON, "female", "H1", "spouse"),
+        ("001090000008", "male", "H1", "head"),
+        ("001090000009", "male", "H2", "head"),
+    ] {
+        let person = json!({
+            "birth_name": { "family": "Lê", "given": "An" }, "personal_id": id, "birth_date": "1990-05-17", "gender": gender,
+            "permanent_residence": { "unit_code": "00070", "unit_edition": "v34" }, "residence_file_no": household, "household_role": role,
+        });
+        registrar.does(&["person", "create", &person.to_string()]);
+    }
+    assert_eq!(notices(&format!("marriage|001090000008|{PERSON}|--on|01/05/2026")), json!([]));
+    assert_eq!(
+        notices(&format!("marriage|001090000009|{PERSON}|--on|01/05/2026")),
+        json!(["married_already"])
+    );
+    for year in [2002, 2972] {
+        assert_eq!(
+            notices(&format!("death|{PERSON}|--on|01/05/2026|--document|TLKT 5/{year}")),
+            json!(["number_used"])
+        );
+    }
+    for _ in 0..2 {
+        run(
+            &clerk,
+            &format!(
+                "event|birth|--name|Lê Tư|--born|21/05/2026|--gender|nam|--mother|{PERSON}|--place|00070|--confirm|recorded_already"
+            ),
+        );
+    }
+    assert_eq!(monthly(&clerk), "event,month,people birth,2026-05,2");
+    chief.does(&["request", "approve", &proposed("merge|--keep|uid=4|--duplicate|uid=5")]);
+    assert_eq!(monthly(&clerk), "event,month,people birth,2026-05,1");
 }

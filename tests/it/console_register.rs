@@ -295,3 +295,39 @@ fn console_desk_takes_a_report_to_its_approval() {
     shows(&clerk.post("/desk/residents", &entries(&[("commune", "00070")])), &["Hoa", "1990-05-18"]);
     desk.dev.interrupt();
 }
+
+#[test]
+fn console_knows_the_office_and_reaches_every_request() {
+    let desk = Desk::open(0);
+    desk.run(&["policy", "apply", SAMPLE_POLICIES]);
+    let report = |year: u32| {
+        let person = desk.person("Hoa", "female", &year.to_string());
+        desk.run(&["event", "move", "--id", &person, "--to", "phường Hoàn Kiếm, Hà Nội"]);
+        let report =
+            desk.run(&["request", "report", &person, "--fields", "birth_date", "--evidence", "a passport"]);
+        (person, report["request"]["id"].as_str().unwrap().to_owned())
+    };
+    let reports: Vec<_> = (1960..1987).map(report).collect();
+    let clerk = desk.console_of(&["officer", "UBND.00070", "17", "--role", "clerk"], "--timeout 10");
+    let first = clerk.post("/desk/queue", &entries(&[("queue", "reported")]));
+    let after =
+        first.split_once("name=\".after\" value=\"").and_then(|(_, rest)| rest.split('"').next()).unwrap();
+    let second = clerk.post("/desk/queue", &entries(&[("queue", "reported"), (".after", after)]));
+    assert!(first.contains(">27<") && !second.contains("Next page"), "{first}");
+    let both = first.clone() + &second;
+    assert!(
+        reports.iter().all(|(_, id)| both.matches(&format!("name=\"request\" value=\"{id}")).count() == 1),
+        "{both}"
+    );
+    assert!(
+        clerk.post("/desk/queue", &entries(&[("queue", "to_approve")])).contains("No request is waiting")
+    );
+
+    let record = clerk.post("/register/find", &entries(&[("text", &reports[3].0)]));
+    assert!(record.contains(&reports[3].1) && !record.contains(&reports[4].1), "{record}");
+    assert!(record.contains("/desk/report") && !record.contains("/register/asked"), "{record}");
+    assert!(clerk.page("/register/event/birth", "en").contains("value=\"Phường Hoàn Kiếm, Hà Nội\""));
+    let events = desk.console_of(&["agency", "G01.24"], "--officer CB01").page("/register/events", "en");
+    assert!(events.contains("/event/move") && !events.contains("/event/death"), "{events}");
+    desk.dev.interrupt();
+}

@@ -152,6 +152,9 @@ fn context(context: &RequestContext) -> Value {
         json["officer_proven"] = true.into();
         json["officer_name"] = context.officer_name.as_str().into();
     }
+    if !context.officer_issuer.is_empty() {
+        json["officer_issuer"] = context.officer_issuer.as_str().into();
+    }
     if !context.officer_role.is_empty() {
         json["officer_role"] = context.officer_role.as_str().into();
     }

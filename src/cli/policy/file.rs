@@ -16,10 +16,9 @@ use dancu_proto::store::policy_row::Row;
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::difference::difference;
-use dancu_ui::failure::read_toml;
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table};
-use dancu_ui::policy::file::{File, agency_json, policy_json, procedure_json};
+use dancu_ui::policy::file::{File, agency_json, issuer_json, policy_json, procedure_json};
 use serde_json::{Value, json};
 
 use crate::m;
@@ -56,8 +55,10 @@ pub struct Delete {
 /// See [`Failure`]. Nothing is changed in that case, unless the message says so.
 pub async fn apply(args: Apply, output: &Output) -> Result<ExitCode, Failure> {
     let mut request = ApplyPoliciesRequest::default();
-    for file in &args.files {
-        let (procedures, policies, agencies) = read_toml::<File>(file)?.parts()?;
+    for path in &args.files {
+        let file = File::read(path)?;
+        request.issuers.extend(file.issuers(path)?);
+        let (procedures, policies, agencies) = file.parts()?;
         request.procedures.extend(procedures);
         request.policies.extend(policies);
         request.agencies.extend(agencies);
@@ -93,7 +94,12 @@ async fn diff_and_apply(
     let changes = changes(&current, &rows);
     if !only_check {
         let expected = restrictions(&request.policies);
+        let has_issuers = !request.issuers.is_empty();
         send(client, request).await?;
+        if has_issuers && client.read_policies().await?.issuers.is_empty() {
+            let why = "a node of an earlier release applied the file without its issuers and officers. Upgrade all nodes, and apply it again";
+            return Err(Failure::Input(why.to_owned()));
+        }
         confirm_restrictions(client, &expected).await?;
     }
     let (put, changed) = (rows.len(), changes.len());
@@ -126,7 +132,9 @@ async fn send(client: &Client, request: ApplyPoliciesRequest) -> Result<(), Clie
         error.code() == tonic::Code::Unimplemented || error.reason() == ErrorReason::ClusterState
     };
     // Such a cluster can neither delete a policy nor store a restriction, so these requests would be applied only in part.
-    let is_divisible = request.deleted_policies.is_empty() && restrictions(&request.policies).is_empty();
+    let is_divisible = request.deleted_policies.is_empty()
+        && request.issuers.is_empty()
+        && restrictions(&request.policies).is_empty();
     match outcome {
         Err(error) if is_unknown(&error) && is_divisible => {}
         outcome => return outcome.map(drop),
@@ -174,7 +182,10 @@ async fn confirm_restrictions(client: &Client, expected: &[(String, &'static str
 fn rows_of(current: &ReadPoliciesResponse) -> impl Iterator<Item = Row> {
     let procedures = current.procedures.iter().cloned().map(Row::Procedure);
     let policies = current.policies.iter().cloned().map(Row::Policy);
-    procedures.chain(policies).chain(current.agencies.iter().cloned().map(Row::Agency))
+    procedures
+        .chain(policies)
+        .chain(current.issuers.iter().cloned().map(Row::Issuer))
+        .chain(current.agencies.iter().cloned().map(Row::Agency))
 }
 
 /// Converts the existing items to the form that the domain rules use.
@@ -201,6 +212,7 @@ fn changes(current: &ReadPoliciesResponse, rows: &BTreeMap<PolicyKey, Row>) -> V
 fn describe(row: &Row) -> Option<(String, Value)> {
     match row {
         Row::Agency(agency) => Some((format!("agency {}", agency.agency_id), agency_json(agency))),
+        Row::Issuer(issuer) => Some((format!("issuer {}", issuer.name), issuer_json(issuer))),
         Row::Policy(policy) => Some((format!("policy {}", policy.name), policy_json(policy))),
         Row::Procedure(procedure) => {
             Some((format!("procedure {}", procedure.procedure_code), procedure_json(procedure)))

@@ -12,6 +12,7 @@
 //! * `household` shows the members of households.
 //! * `request` reports errors and decides change requests.
 //! * `residents` lists the residents of a commune.
+//! * `book` lists the office's register book.
 //! * `attributes` reads selected fields of a record.
 //! * `options` defines `--require`, `--strict` and `--receipt`, which `dancu verify` uses too.
 //!
@@ -20,6 +21,7 @@
 //! higher if they could not get an answer.
 
 mod attributes;
+mod book;
 mod credential;
 mod eid;
 pub mod event;
@@ -75,6 +77,8 @@ pub enum Command {
     Request(request::Command),
     #[command(about = tr(m::HELP_RESIDENTS))]
     Residents(residents::Args),
+    #[command(about = tr(m::HELP_BOOK))]
+    Book(book::Args),
     #[command(about = tr(m::HELP_LINK))]
     Link(uin::Link),
     #[command(about = tr(m::HELP_ATTRIBUTES))]
@@ -99,6 +103,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Eid(command) => eid::run(command, output).await,
         Command::Household(command) => household::run(command, output).await,
         Command::Request(command) => request::run(command, output).await,
+        Command::Book(args) => book::run(args, output).await,
         Command::Residents(args) => residents::run(args, output).await,
         Command::Link(args) => uin::link(args, output).await,
         Command::Attributes(args) => attributes::run(args, output).await,

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use dancu_client::Client;
 use dancu_proto::registry::{
     ChangeRequest, ChangeRequestAction as Action, ChangeRequestResponse, ChangeRequestState,
-    DecideChangeRequestRequest, Doubt, PersonField, RequestContext, WriteResponse,
+    CheckWriteResponse, DecideChangeRequestRequest, Doubt, PersonField, RequestContext, WriteResponse,
 };
 use dancu_runtime::machine::now_ms;
 use dancu_ui::connect::{Connect, PersonArgs};
@@ -204,10 +204,12 @@ async fn show(client: &Client, id: &str, output: &Output) -> Result<ExitCode, Fa
         Some(write) => Some(client.preview_write(requests::preview_context(client, &request), write).await),
         None => None,
     };
+    let unusual: Vec<Doubt> = preview.iter().flatten().flat_map(CheckWriteResponse::unusual).collect();
     let as_json = || {
         let changes = preview.as_ref().and_then(|it| it.as_ref().ok()).map(|it| &it.changes);
         let problem = preview.as_ref().and_then(|it| it.as_ref().err()).map(ToString::to_string);
-        json!({ "request": request_json(&request), "changes": changes, "preview_error": problem })
+        let unusual: Vec<_> = unusual.iter().copied().map(json::word).collect();
+        json!({ "request": request_json(&request), "changes": changes, "preview_error": problem, "unusual": unusual })
     };
     answer::print(output, response.meta, "", as_json, || {
         let mut facts = requests::facts(&request, now_ms());
@@ -231,6 +233,7 @@ async fn show(client: &Client, id: &str, output: &Output) -> Result<ExitCode, Fa
                 localize(m::RequestWriteFails { cause: localize(error.localizable()) })
             ),
         }));
+        parts.extend(unusual.iter().copied().map(answer::notice));
         let step = request.steps.last().map_or(0, |step| step.time_ms).to_string();
         parts.extend(
             preview

@@ -64,10 +64,12 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         return check::run(&client, output).await;
     }
     let columns = Column::of(&args.by, args.events);
+    let mut is_of_book = false;
     let (counts, ages_on, registered_before_ms, meta) = if args.events {
         let request = events(&args);
         let ask = async || client.count_events(request.clone()).await;
         let answer = poll_until_counted(ask, |answer| answer.still_counting).await?;
+        is_of_book = answer.from_register_book;
         (answer.counts, None, Some(answer.registered_before_ms), answer.meta)
     } else {
         let request = population(&args);
@@ -77,6 +79,19 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     };
     let (figures, meta) = (Figures { columns, counts, ages_on }, meta.unwrap_or_default());
     let coverage = registered_before_ms.map(event_coverage);
+    let coverage =
+        coverage.map(|text| if is_of_book { format!("{text}\n{}", tr(m::STATS_OF_BOOK)) } else { text });
+    let is_of_communes = async || {
+        client
+            .describe_caller()
+            .await
+            .is_ok_and(|it| it.agency.is_some_and(|agency| !agency.communes.is_empty()))
+    };
+    let coverage = if args.exact && !args.events && is_of_communes().await {
+        Some(localize(m::STATS_DIVIDED_COMMUNES))
+    } else {
+        coverage
+    };
     if args.csv {
         figures.write_csv(std::io::stdout().lock())?;
         if let Some(coverage) = coverage {
@@ -89,6 +104,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         let mut json = figures.json(&meta, args.exact);
         if let Some(ms) = registered_before_ms {
             json["registered_before_ms"] = (ms > 0).then_some(ms).into();
+            json["from_register_book"] = is_of_book.into();
         }
         json
     };

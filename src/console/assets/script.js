@@ -16,9 +16,11 @@ function isUsed() {
 }
 
 async function renew() {
-  if (document.hidden || isUsed()) return;
+  if (document.hidden || !page.isConnected || isUsed()) return;
   try {
     const answer = await fetch(location.href, { headers: { accept: "text/html" } });
+    // Only a navigation can renew a sign-in.
+    if (answer.status === 401) return location.reload();
     gone.hidden = answer.ok;
     if (!answer.ok) return;
     const whole = new DOMParser().parseFromString(await answer.text(), "text/html");
@@ -42,6 +44,19 @@ function plan() {
 }
 
 plan();
+
+// A hosted console clears an unattended screen. It does not reload the page, because that could keep the session alive.
+const idle = document.getElementById("idle");
+if (idle) {
+  let usedAt = Date.now();
+  document.addEventListener("input", () => { usedAt = Date.now(); });
+  setInterval(() => {
+    if (!idle.hidden || Date.now() - usedAt < idle.dataset.seconds * 1000) return;
+    seconds = 0;
+    idle.hidden = false;
+    document.body.replaceChildren(idle);
+  }, 1000);
+}
 
 // On a narrow screen the menu scrolls, so bring the current page's entry into view.
 document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });

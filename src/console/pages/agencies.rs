@@ -401,6 +401,7 @@ mod tests {
         let refusals = refused("BANK01", 20, ErrorReason::GuessBudget);
         AgencyData {
             register: ReadPoliciesResponse {
+                issuers: Vec::new(),
                 agencies: sample.agencies().cloned().chain((0..others).map(hostile)).collect(),
                 policies: sample.policies().cloned().collect(),
                 procedures: sample.procedures(),

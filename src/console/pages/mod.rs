@@ -6,7 +6,7 @@
 //! | nodes | each node's state, latency, disk, certificates and version | operators |
 //! | copies | how far backups and change feeds lag behind the registry | operators |
 //! | population | a map, the age pyramid, births, deaths, marriages and moves | everyone |
-//! | desk | change requests to approve and to review; what was recorded today; a commune's residents | agencies |
+//! | desk | change requests to approve and to review; the register book; a commune's residents | agencies |
 //! | register | a person's record and history; forms for life events; extracts | agencies |
 //! | lists | the comparison of an uploaded list of people with the registry | agencies |
 //! | agencies | each agency's permissions, calls and refused calls | operators |
@@ -38,14 +38,15 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use maud::{Markup, html};
 
-pub use self::lists::JobSlot;
-pub use self::register::LastOfficer;
-pub use self::register::desk::{Journal, TAB as DESK};
-pub use self::visits::Visits;
+pub use self::entries::FormData;
+pub use self::lists::{JobSlot, TAB as LISTS};
+pub use self::register::desk::TAB as DESK;
+pub use self::register::{User, shortcuts};
+pub use self::visits::{MAX_FORM_BYTES, Visits};
 use dancu_ui::language::{Text, tr};
 
 use super::frame::{Reader, Tab};
-use super::{Console, Roles, auth};
+use super::{Console, Role, Roles};
 
 pub use self::accesses::TAB as ACCESSES;
 pub use self::overview::TAB as OVERVIEW;
@@ -107,30 +108,42 @@ fn framed(name: &str, class: &str, caption: Markup, headings: Markup, rows: Mark
     }
 }
 
-/// All routes, behind session authentication.
+/// Whether the page at this path calls the registry as an agency.
+pub fn calls_as_agency(path: &str) -> bool {
+    PAGES.iter().any(|(tab, _)| matches!(tab.reader, Role::Agency | Role::Any) && path.starts_with(tab.path))
+}
+
+/// The routes of the static assets.
+pub fn assets<S: Clone + Send + Sync + 'static>() -> Router<S> {
+    ASSETS.into_iter().fold(Router::new(), |routes, (path, kind, content)| {
+        routes.route(path, get(move || async move { ([(CONTENT_TYPE, kind)], content) }))
+    })
+}
+
+/// The routes of one user, without authentication. A hosted console has none for operators or auditors.
 pub fn routes(console: Arc<Console>) -> Router {
-    let mut routes = PAGES.iter().fold(Router::new(), |all, (_, routes)| all.merge(routes()));
-    for (path, kind, content) in ASSETS {
-        routes = routes.route(path, get(move || async move { ([(CONTENT_TYPE, kind)], content) }));
-    }
-    let pages = routes
+    let served = PAGES.iter().filter(|(tab, _)| console.site.is_none() || calls_as_agency(tab.path));
+    served
+        .fold(assets(), |all, (_, routes)| all.merge(routes()))
         .route("/keep", post(visits::keep).layer(DefaultBodyLimit::max(visits::MAX_FORM_BYTES)))
         .route("/language/{language}", get(language))
         .fallback(
             |State(console): State<Arc<Console>>, reader: Reader| async move { console.not_found(&reader) },
         )
-        .with_state(console.clone());
-    Router::new().fallback(auth::guard).with_state((console, pages))
+        .with_state(console)
+}
+
+/// The path, or `/` if a browser could take it for another site, as it does `//host`.
+pub fn local_path(path: &str) -> &str {
+    let is_plain = path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\');
+    if path.starts_with('/') && !path.starts_with("//") && is_plain { path } else { "/" }
 }
 
 /// Stores the user's language in a cookie, and redirects back to the page.
 async fn language(Path(language): Path<String>, RawQuery(query): RawQuery) -> Response {
     let language = if language == "vi" { "vi" } else { "en" };
     let back = query.as_deref().and_then(|query| query.strip_prefix("back=")).unwrap_or("/");
-    // Allow only local paths: `//host` would redirect to another site.
-    let back =
-        if back.starts_with('/') && !back.starts_with("//") && !back.contains('\\') { back } else { "/" };
-    let cookie = format!("dancu-language={language}; Max-Age=31536000; SameSite=Strict; Path=/");
-    let headers: [(HeaderName, String); 2] = [(LOCATION, back.to_owned()), (SET_COOKIE, cookie)];
+    let cookie = format!("dancu-language={language}; Max-Age=31536000; SameSite=Lax; Path=/");
+    let headers: [(HeaderName, String); 2] = [(LOCATION, local_path(back).to_owned()), (SET_COOKIE, cookie)];
     (StatusCode::SEE_OTHER, headers).into_response()
 }

@@ -37,6 +37,7 @@ pub fn words(reason: ErrorReason) -> &'static str {
         R::ChangeRequestState => m::REASON_CHANGE_REQUEST_STATE,
         R::ChangeRequestLimit => m::REASON_CHANGE_REQUEST_LIMIT,
         R::SubscriptionLimit => m::REASON_SUBSCRIPTION_LIMIT,
+        R::OfficerNotProven => m::REASON_OFFICER_NOT_PROVEN,
         R::NotConfirmed => m::REASON_NOT_CONFIRMED,
         R::Overloaded => m::REASON_OVERLOADED,
         R::NoQuorum => m::REASON_NO_QUORUM,

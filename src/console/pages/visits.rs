@@ -104,7 +104,7 @@ pub fn url(path: &str, key: &str) -> String {
 
 /// Handles a POST to a page that only reads: stores the form, and redirects to the page.
 pub async fn open(State(console): State<Arc<Console>>, uri: Uri, mut form: FormData) -> Redirect {
-    console.last_officer.take_from(&mut form);
+    console.user.take_from(&mut form);
     console.visits.keep(&form);
     Redirect::to(&url(uri.path(), &console.visits.insert(uri.path(), form)))
 }

@@ -9,7 +9,7 @@ use dancu_proto::registry::{AccessPolicy, Agency, ApplyPoliciesRequest, Feed, Pr
 use dancu_proto::store::TokenKeyRow;
 use dancu_proto::store::policy_row::Row;
 
-use super::{Policies, PolicyKey, check, token};
+use super::{Policies, PolicyKey, check, issuers, token};
 use crate::feed;
 
 /// The maximum number of items of each kind in one request.
@@ -23,6 +23,12 @@ type Put = (PolicyKey, Row);
 /// # Errors
 /// The first rule that it breaks.
 pub fn agency(policies: &Policies, agency: &Agency) -> Result<Put, Rejection> {
+    let (put, mut after) = (agency_row(policies, agency)?, policies.clone());
+    after.insert(&put.1);
+    issuers::check_all(&after).map(|()| put)
+}
+
+fn agency_row(policies: &Policies, agency: &Agency) -> Result<Put, Rejection> {
     check::agency(agency, policies)?;
     let before = policies.agency(&agency.agency_id).map(|agency| Agency::clone(agency)).unwrap_or_default();
     let Agency { suspended, suspended_because, .. } = before;
@@ -81,7 +87,8 @@ pub fn is_deleted(policy: &AccessPolicy) -> bool {
 /// # Errors
 /// The rejection of the first invalid item, with its name.
 pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap<PolicyKey, Row>, Rejection> {
-    let ApplyPoliciesRequest { procedures, policies: put, agencies, deleted_policies } = asked;
+    let ApplyPoliciesRequest { procedures, policies: put, agencies, deleted_policies, issuers } = asked;
+    check::count("issuers", issuers.len(), 0, MAX_ITEMS)?;
     check::count("procedures", procedures.len(), 0, MAX_ITEMS)?;
     check::count("policies", put.len(), 0, MAX_ITEMS)?;
     check::count("agencies", agencies.len(), 0, MAX_ITEMS)?;
@@ -103,10 +110,14 @@ pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap
         let checked = policy(item).map_err(|why| at("policy", &format!("policies[{i}]"), why, describe));
         take(&mut after, checked?);
     }
+    for (i, item) in issuers.iter().enumerate() {
+        issuers::check_issuer(item, &format!("issuers[{i}]"))?;
+        take(&mut after, (PolicyKey::Issuer(item.name.clone()), Row::Issuer(item.clone())));
+    }
     for (i, item) in agencies.iter().enumerate() {
         let describe = |cause: Message| api::PolicyInvalidAgency { agency_id: &item.agency_id, cause };
         let checked =
-            agency(&after, item).map_err(|why| at("agency", &format!("agencies[{i}]"), why, describe));
+            agency_row(&after, item).map_err(|why| at("agency", &format!("agencies[{i}]"), why, describe));
         take(&mut after, checked?);
     }
     for (i, name) in deleted_policies.iter().enumerate() {
@@ -119,7 +130,7 @@ pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap
             take(&mut after, (PolicyKey::Policy(name.clone()), Row::Policy(deleted)));
         }
     }
-    Ok(rows)
+    issuers::check_all(&after).map(|()| rows)
 }
 
 /// Adds the token key rows that a change implies. It creates a key for each agency that now needs one, and deletes the key of

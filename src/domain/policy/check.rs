@@ -78,6 +78,7 @@ pub fn agency(agency: &Agency, policies: &Policies) -> Checked {
     if let Some(i) = agency.communes.iter().position(|code| units::commune(code).is_none()) {
         return refuse(format!("agency.communes[{i}]"), api::COMMUNE_CODE_FORMAT);
     }
+    super::issuers::check_officers(agency, policies)?;
     provinces(&agency.provinces, "agency.provinces")
 }
 
@@ -124,7 +125,7 @@ pub fn feed(feed: &Feed, policies: &Policies) -> Checked {
 }
 
 /// Validates the name of a policy, a role or a feed.
-fn name(name: &str, field: &str) -> Checked {
+pub(super) fn name(name: &str, field: &str) -> Checked {
     line(name, field, 1, 40)?;
     if name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.')) {
         return Ok(());

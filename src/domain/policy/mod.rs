@@ -28,6 +28,7 @@
 //! | `explain.rs` | explains why a call would be allowed or denied |
 //! | `budget.rs` | guess budgets, which limit failed verification attempts, and daily call quotas |
 //! | `officers.rs` | the daily limit on the people whom one officer reads |
+//! | `issuers.rs` | the officers who are proven by an ID token, and the issuers of those tokens |
 //! | `nodes.rs` | the agencies for which a node may write |
 //! | `token.rs` | tokens, which are agency-specific pseudonyms for people |
 //!
@@ -42,6 +43,7 @@ pub mod budget;
 pub mod change;
 pub mod check;
 mod explain;
+mod issuers;
 mod licence;
 #[cfg(test)]
 mod narrowing_tests;
@@ -73,7 +75,7 @@ use dancu_proto::cluster::Restriction;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
     AccessPolicy, Agency, Attribute, ConsentRecord, ErrorReason, Feed, LegalBasis, MatchStrength, Operation,
-    Person, Procedure, Rejection, RequestContext,
+    Person, Procedure, Rejection, RequestContext, TokenIssuer,
 };
 use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{PolicyRow, Recovery};
@@ -137,6 +139,12 @@ pub enum PolicyKey {
     /// The subscriptions that may concern a record.
     #[doc(hidden)]
     Subscribers(u64),
+    /// An issuer of officers' tokens, by its name.
+    #[doc(hidden)]
+    Issuer(String),
+    /// A row of the register books.
+    #[doc(hidden)]
+    Book(String),
 }
 
 /// The purpose that matches all purposes.
@@ -152,6 +160,7 @@ pub struct Policies {
     procedures: BTreeMap<String, Procedure>,
     policies: BTreeMap<String, Arc<Compiled>>,
     feeds: BTreeMap<String, Feed>,
+    issuers: BTreeMap<String, Arc<TokenIssuer>>,
     token_keys: BTreeMap<String, TokenKey>,
     recovery: Option<Arc<Recovery>>,
     restriction: Option<Arc<Restriction>>,
@@ -325,9 +334,11 @@ impl Policies {
                 Some(key) => drop(self.token_keys.insert(row.agency_id.clone(), key)),
                 None => drop(self.token_keys.remove(&row.agency_id)),
             },
+            Row::Issuer(issuer) => drop(self.issuers.insert(issuer.name.clone(), Arc::new(issuer.clone()))),
             Row::Restriction(restriction) => self.restriction = Some(Arc::new(restriction.clone())),
             Row::Recovery(recovery) => self.recovery = Some(Arc::new(recovery.clone())),
             Row::Consent(_)
+            | Row::Act(_)
             | Row::Guesses(_)
             | Row::Calls(_)
             | Row::OfficerReads(_)
@@ -344,8 +355,11 @@ impl Policies {
 
     /// Whether rows with this key are stored here.
     pub fn keep(key: &PolicyKey) -> bool {
-        use PolicyKey::{Agency, Feed, Policy, Procedure, Recovery, Restriction, TokenKey};
-        matches!(key, Agency(_) | Procedure(_) | Policy(_) | Feed(_) | TokenKey(_) | Recovery | Restriction)
+        use PolicyKey::{Agency, Feed, Issuer, Policy, Procedure, Recovery, Restriction, TokenKey};
+        matches!(
+            key,
+            Agency(_) | Procedure(_) | Policy(_) | Feed(_) | Issuer(_) | TokenKey(_) | Recovery | Restriction
+        )
     }
 
     /// How this cluster took over the registry of an earlier one, or `None` if it was created from scratch.
@@ -453,6 +467,7 @@ impl Policies {
         now_ms: u64,
     ) -> Result<Licence, Rejection> {
         let agency = self.licensed(agency_id)?;
+        issuers::check_listed(agency, context)?;
         let by_tokens_alone = self.knows_by_tokens_alone(agency);
         let mut licence = Licence::nothing(agency.clone(), by_tokens_alone, now_ms);
         let (mut covered, mut closest) = (false, None);

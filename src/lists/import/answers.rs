@@ -17,7 +17,7 @@ use dancu_ui::{Failure, errln};
 use super::columns::{ID_NUMBER, Mapping, TOKEN, is_letter};
 use super::layout::{Layout, SheetLayout, Understood, column_letter};
 use super::open::Purpose;
-use super::recognition::corrections::{CONFIRMED, Corrections, IGNORED, assignment, fields_of_titles};
+use super::recognition::corrections::{Assignment, CONFIRMED, Corrections, IGNORED, assignment, assignments};
 use super::recognition::deaths::DATE_OF_DEATH;
 use crate::check::is_compared_field;
 use crate::m;
@@ -26,13 +26,15 @@ use crate::m;
 pub const NEW_PERSON: &str = "new";
 
 /// The fields that the user is offered for a column. The field of a document number does not say which document it is for.
-pub fn offered_fields() -> impl Iterator<Item = &'static str> {
-    fields_of_titles().filter(|field| is_compared_field(field) && !field.starts_with("credentials"))
+pub fn offered_fields() -> impl Iterator<Item = String> {
+    assignments()
+        .map(|it| it.to_string())
+        .filter(|field| is_compared_field(field) && !field.starts_with("credentials"))
 }
 
 /// A field in words, with the part if the field can be split over several columns. A document has the name of its type.
 pub fn field_label(field: &str) -> String {
-    if let Some(gender) = field.strip_prefix("gender:1=") {
+    if let Some((Assignment::GenderCodes(gender), _)) = assignment(field) {
         return format!("{} (1: {})", spaced_word("gender"), spaced_word(gender));
     }
     let (field, part) = field.split_once('.').unwrap_or((field, ""));
@@ -65,6 +67,12 @@ impl SavedAnswers {
         let variable = |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
         let base = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
         Self::at(base.map(|base| base.join("dancu/answers")), purpose)
+    }
+
+    /// Keeps one agency's answers apart from those of the others that share this user.
+    #[must_use]
+    pub fn of_agency(self, id: &str) -> Self {
+        Self { directory: self.directory.map(|all| all.join(dancu_sha256::hex(id.as_bytes()))), ..self }
     }
 
     pub(super) fn at(directory: Option<PathBuf>, purpose: Purpose) -> Self {
@@ -171,7 +179,7 @@ fn ask(layout: &Layout, column: &Understood, purpose: Purpose) -> Option<String>
             .push((CONFIRMED.to_owned(), localize(m::AnswerConfirmed { field: field_label(&column.field) })));
     }
     let fields = offered_fields().filter(|field| purpose == Purpose::Check || *field != TOKEN);
-    choices.extend(fields.map(|field| (field.to_owned(), field_label(field))));
+    choices.extend(fields.map(|field| (field.clone(), field_label(&field))));
     let (letter, title) = (column_letter(column.position), format!("{:?}", column.column));
     let answer = choose(&localize(m::AnswerWhat { letter, title, why: column.doubt? }), choices)?;
     if purpose == Purpose::Import || [IGNORED, CONFIRMED].contains(&answer.as_str()) {

@@ -161,7 +161,10 @@ impl<'a> Update<'a> {
             for work in work {
                 let outcomes: Vec<_> = outcomes.by_ref().take(work.writes.len()).collect();
                 match outcomes.iter().find_map(WriteOutcome::rejection) {
-                    Some(why) => self.tally.reject(&self.source.reject(&work.origin, why.clone()))?,
+                    Some(why) => {
+                        self.people[if work.is_new { 0 } else { 2 }] -= 1;
+                        self.tally.reject(&self.source.reject(&work.origin, why.clone()))?;
+                    }
                     None if work.is_new => self.tally.answered(1, 0, revision),
                     None => {
                         self.tally.counts.changed += 1;

@@ -96,6 +96,8 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
     ("EidAccount", RequiredRole::Agencies, &["ReadEid", "UseEid"]),
     ("ChangeRequests", RequiredRole::Writers, &["SubmitChangeRequest", "DecideChangeRequest"]),
     ("ChangeRequests", RequiredRole::Agencies, &["GetChangeRequest", "ListChangeRequests"]),
+    ("Office", RequiredRole::Agencies, &["ListActs"]),
+    ("Office", RequiredRole::All, &["DescribeCaller"]),
     ("Residents", RequiredRole::Agencies, &["ListResidents"]),
     ("Subscriptions", RequiredRole::Writers, &["Subscribe", "Unsubscribe"]),
     ("Consent", RequiredRole::Writers, &["Grant", "Withdraw"]),

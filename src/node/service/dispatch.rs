@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use dancu_proto::DESCRIPTORS;
 use dancu_proto::registry::RequestContext;
+use dancu_runtime::id_token;
 use dancu_runtime::metrics::{CallKind, Metrics};
 use dancu_runtime::tls::{Officer, Principal};
 use dancu_runtime::trace::{self, Ids, Trace};
@@ -36,6 +37,7 @@ use super::admission::{Admission, Lane, Ticket};
 use super::caller::{self, Caller, RequiredRole};
 use super::connections::{TrackedBody, UnreadResponses};
 use super::output_commit::OutputCommit;
+use super::sign_in::SignIn;
 use super::{connect, gateway, status};
 use dancu_store::receipt::KeySet;
 
@@ -50,9 +52,10 @@ pub(super) const WRITE_STREAM: &str = "PopulationRegistry/WriteStream";
 /// Metrics count each message of this stream.
 pub(super) const FOLLOW: &str = "ChangeFeed/Follow";
 /// Methods that read many people. Statistics do so in the background, and the others in `Call::run_batch`.
-pub(super) const BATCHES: [&str; 10] = [
+pub(super) const BATCHES: [&str; 11] = [
     "ChangeRequests/ListChangeRequests",
     "DataAccess/ReadHousehold",
+    "Office/ListActs",
     "PopulationRegistry/BatchReadPersons",
     "PopulationRegistry/FindPersons",
     "PopulationRegistry/ReadPersonHistory",
@@ -145,6 +148,9 @@ pub(super) trait Gatekeeper: Send + Sync + 'static {
     /// served by an unrelated cluster.
     fn serves(&self, role: RequiredRole, headers: &HeaderMap) -> Result<(), Status>;
 
+    /// Returns the context of a call for the officer whom an ID token proves.
+    fn sign_in(&self, connection: &ConnectionContext, token: &str) -> Result<Arc<ConnectionContext>, Status>;
+
     /// Returns an error if the call comes through a gateway that may not act for the agency.
     fn check_gateway(&self, connection: &ConnectionContext) -> Result<(), Status>;
 
@@ -166,10 +172,12 @@ const MAX_STREAMING_CALLS: usize = 256;
 pub(super) struct ConnectionContext {
     /// The caller. For an officer's certificate, this is the officer's agency, so that every rule for agencies applies.
     pub caller: Caller,
-    /// The officer in the certificate, if it is an officer's. See `officer.rs`.
+    /// The officer whom the certificate or a token proves. See `officer.rs`.
     pub officer: Option<Arc<Officer>>,
     /// The gateway that makes this call on behalf of `caller`. Such a call has its own copy of the context (`gateway.rs`).
     pub gateway: Option<Arc<str>>,
+    /// The token with which that gateway has proven the officer.
+    pub sign_in: Option<Arc<SignIn>>,
     /// The caller's name in audit records.
     pub name: String,
     /// The serial number of the client certificate, in hexadecimal. Empty without TLS.
@@ -203,6 +211,7 @@ impl ConnectionContext {
             certificate: String::new(),
             officer,
             gateway: None,
+            sign_in: None,
             is_http_2: false,
             caller,
             unread,
@@ -420,8 +429,13 @@ impl Dispatcher {
             .role
             .ok_or_else(|| status::internal_bug("a method is missing in the table of required roles"))?;
         let audit = |why: &Status| self.gatekeeper.refused(&method.name, connection, why);
-        let claimed = gateway::claimed(connection, headers).inspect_err(audit)?;
-        let caller = claimed.unwrap_or_else(|| connection.clone());
+        let caller = match headers.get(id_token::HEADER) {
+            Some(token) => {
+                self.gatekeeper.sign_in(connection, token.to_str().unwrap_or_default()).inspect_err(audit)?
+            }
+            None => connection.clone(),
+        };
+        let caller = gateway::claimed(&caller, headers).inspect_err(audit)?.unwrap_or(caller);
         let audit = |why: &Status| self.gatekeeper.refused(&method.name, &caller, why);
         self.gatekeeper.check_gateway(&caller).inspect_err(audit)?;
         caller.caller.check_method(whom).inspect_err(audit)?;

@@ -2,7 +2,8 @@
 //!
 //! A gateway has an agency certificate of its own, and names the agency that it calls for in the header `dancu-agency`. The call is
 //! then treated as that agency's in every respect, and its audit record names both. The agency's policy entry must list the gateway.
-//! The node never sees the certificate of the gateway's client, so the officer of such a call is always merely stated.
+//! The node never sees the certificate of the gateway's client, so the officer of such a call is merely stated, unless
+//! the gateway forwards a token (`sign_in.rs`).
 //!
 //! The agency is named in each request, never for a connection, so a pooled connection cannot lend one agency the rights of another.
 
@@ -64,7 +65,10 @@ pub(super) fn check(node: &Node, connection: &ConnectionContext) -> Result<(), S
     };
     let view = node.replica()?.state.view();
     let policies = view.policies();
-    let is_listed = policies.agency(id).is_some_and(|it| it.gateways.iter().any(|it| **it == **gateway));
+    let is_listed = match &connection.sign_in {
+        Some(sign_in) => sign_in.check(policies, connection.officer.as_deref()).map(|()| true)?,
+        None => policies.agency(id).is_some_and(|it| it.gateways.iter().any(|it| **it == **gateway)),
+    };
     let is_suspended = policies.agency(gateway).is_some_and(|it| it.suspended);
     if is_listed && !is_suspended { Ok(()) } else { Err(not_listed(gateway, id)) }
 }

@@ -69,6 +69,7 @@ mod read;
 mod referral;
 mod refusal;
 mod request_body;
+mod sign_in;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -272,6 +273,10 @@ impl Shared {
 impl dispatch::Gatekeeper for Shared {
     fn admission(&self) -> Option<&admission::Admission> {
         Some(&self.admission)
+    }
+
+    fn sign_in(&self, connection: &ConnectionContext, token: &str) -> Result<Arc<ConnectionContext>, Status> {
+        sign_in::verified(&*self.node.policies()?, connection, token)
     }
 
     fn check_gateway(&self, connection: &ConnectionContext) -> Result<(), Status> {

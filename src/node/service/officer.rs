@@ -33,6 +33,7 @@ impl ConnectionContext {
         context.officer_proven = self.officer.is_some();
         context.officer_name.clear();
         context.officer_role.clear();
+        context.officer_issuer = self.sign_in.as_ref().map(|it| it.issuer.name.clone()).unwrap_or_default();
         context.proposal = None;
         if let Some(officer) = &self.officer {
             context.agency_id = officer.agency.to_string();

@@ -2,6 +2,7 @@
 //! caller's permissions, and adds each person that it returns to the call's audit record. It reads people only through
 //! `records`, which hides protected data.
 
+mod book;
 mod communes;
 mod counts;
 mod directory;
@@ -17,6 +18,7 @@ use std::time::Duration;
 use dancu_messages::{Text, api};
 use tonic::Status;
 
+pub(super) use self::communes::FoundRequest;
 pub(super) use self::fetch::Fetched;
 pub(super) use self::records::Changes;
 use self::records::Records;

@@ -34,13 +34,15 @@ use futures::future::BoxFuture;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use tokio::net::{TcpListener, TcpStream};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::metrics::{self, Metrics};
+use crate::tls::SiteTls;
 
 const INDEX: &str = "\
 dancu node
@@ -106,6 +108,10 @@ const CONNECTIONS: usize = 128;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_LIFETIME: Duration = Duration::from_secs(60);
 
+/// The limits of a website, whose many users upload files over slow links.
+const SITE_CONNECTIONS: usize = 4096;
+const SITE_LIFETIME: Duration = Duration::from_mins(30);
+
 /// How long the listener pauses after a failed accept.
 const ACCEPT_BACKOFF: Duration = Duration::from_secs(1);
 
@@ -142,21 +148,39 @@ pub async fn serve_routes(
     routes: Router,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) {
-    serve_boxed(listener, routes, Box::pin(shutdown)).await;
+    serve_boxed(listener, None, routes, Box::pin(shutdown)).await;
+}
+
+/// Like [`serve_routes`], for a website with TLS.
+#[doc(hidden)]
+pub async fn serve_site(
+    listener: TcpListener,
+    tls: Arc<SiteTls>,
+    routes: Router,
+    shutdown: impl Future<Output = ()> + Send + 'static,
+) {
+    serve_boxed(listener, Some(tls), routes, Box::pin(shutdown)).await;
 }
 
 /// A future is compiled in the crate that polls it. Without the box, each caller would get its own copy of the HTTP server.
 #[inline(never)]
 fn serve_boxed(
     listener: TcpListener,
+    tls: Option<Arc<SiteTls>>,
     routes: Router,
     shutdown: BoxFuture<'static, ()>,
 ) -> BoxFuture<'static, ()> {
-    Box::pin(accept(listener, routes, shutdown))
+    Box::pin(accept(listener, tls, routes, shutdown))
 }
 
-async fn accept(listener: TcpListener, routes: Router, mut shutdown: BoxFuture<'static, ()>) {
-    let (room, stopping) = (Arc::new(Semaphore::new(CONNECTIONS)), CancellationToken::new());
+async fn accept(
+    listener: TcpListener,
+    tls: Option<Arc<SiteTls>>,
+    routes: Router,
+    mut shutdown: BoxFuture<'static, ()>,
+) {
+    let connections = if tls.is_some() { SITE_CONNECTIONS } else { CONNECTIONS };
+    let (room, stopping) = (Arc::new(Semaphore::new(connections)), CancellationToken::new());
     let mut open = JoinSet::new();
     loop {
         let accepted = tokio::select! {
@@ -167,9 +191,16 @@ async fn accept(listener: TcpListener, routes: Router, mut shutdown: BoxFuture<'
         while open.try_join_next().is_some() {}
         match (accepted, room.clone().try_acquire_owned()) {
             (Ok((stream, _)), Ok(place)) => {
-                let (routes, stopping) = (routes.clone(), stopping.clone());
+                let (tls, routes, stopping) = (tls.clone(), routes.clone(), stopping.clone());
                 open.spawn(async move {
-                    answer(stream, routes, stopping).await;
+                    match tls {
+                        None => answer(stream, routes, stopping, MAX_LIFETIME).await,
+                        Some(tls) => {
+                            if let Ok(stream) = tls.accept(stream).await {
+                                answer(stream, routes, stopping, SITE_LIFETIME).await;
+                            }
+                        }
+                    }
                     drop(place);
                 });
             }
@@ -183,7 +214,12 @@ async fn accept(listener: TcpListener, routes: Router, mut shutdown: BoxFuture<'
 }
 
 /// Serves the requests of one connection.
-async fn answer(stream: TcpStream, routes: Router, stopping: CancellationToken) {
+async fn answer(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    routes: Router,
+    stopping: CancellationToken,
+    lifetime: Duration,
+) {
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(IDLE_TIMEOUT)
@@ -199,7 +235,7 @@ async fn answer(stream: TcpStream, routes: Router, stopping: CancellationToken) 
         }
     };
     // Errors at the end of a connection only matter to the client.
-    drop(timeout(MAX_LIFETIME, whole).await);
+    drop(timeout(lifetime, whole).await);
 }
 
 async fn metrics_text(State(shared): State<Shared>) -> impl IntoResponse {

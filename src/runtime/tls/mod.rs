@@ -44,6 +44,7 @@ mod rejection;
 mod revocation;
 mod secured;
 mod signature;
+mod site;
 #[cfg(test)]
 mod tests;
 mod verifier;
@@ -84,6 +85,8 @@ use rejection::Rejection;
 use secured::PeerCertificate;
 pub use secured::{Secured, Shown};
 pub use signature::Signature;
+#[doc(hidden)]
+pub use site::SiteTls;
 use verifier::{Denied, Verifier};
 
 /// The timeout for a handshake.

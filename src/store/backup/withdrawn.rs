@@ -11,7 +11,7 @@
 //! - People who were protected are protected again.
 //! - Agencies that were suspended are suspended again.
 //! - Consents that were withdrawn are withdrawn again, and so are administrative procedures (such as opening a bank account).
-//! - Access policies that were taken away from an agency are taken away again.
+//! - Access policies and officers that were taken away from an agency are taken away again. Token issuers get their newest keys.
 //! - Access policies and change feeds that were deleted are deleted again.
 //!
 //! These changes are applied to the restored database as additional log entries. Their commands are evaluated like any other.
@@ -45,8 +45,8 @@ use dancu_domain::level::HIGHEST;
 use dancu_domain::policy::{KEY_BYTES, Policies, PolicyKey};
 use dancu_proto::cluster::Member;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, ApplyPoliciesRequest, ConsentRecord, Credential, CredentialStatus,
-    CredentialVerdict, Feed, Procedure, RequestContext, SuspendAgencyRequest,
+    AccessPolicy, Agency, AgencyOfficer, ApplyPoliciesRequest, ConsentRecord, Credential, CredentialStatus,
+    CredentialVerdict, Feed, Procedure, RequestContext, SuspendAgencyRequest, TokenIssuer,
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::entry::Payload;
@@ -414,9 +414,24 @@ fn withdrawals(earlier: &Policies, newest: &Policies) -> Vec<(String, Op)> {
             newest.has_policy(name) && since.is_none_or(|since| since.policies.contains(name))
         };
         let (kept, taken): (Vec<_>, Vec<_>) = agency.policies.iter().cloned().partition(is_kept);
+        let is_listed = |officer: &AgencyOfficer| {
+            since.is_some_and(|since| since.issuer == agency.issuer && since.officers.contains(officer))
+        };
+        let (officers, removed): (Vec<_>, Vec<_>) = agency.officers.iter().cloned().partition(is_listed);
+        let taken = (!taken.is_empty()).then(|| format!("policy {}", taken.join(", ")));
+        let taken: Vec<_> =
+            taken.into_iter().chain(removed.iter().map(|it| format!("officer {}", it.id))).collect();
         if !taken.is_empty() {
-            let name = format!("policy {} of agency {}", taken.join(", "), agency.agency_id);
-            all.push((name, put(Item::Agency(Agency { policies: kept, ..agency.clone() }))));
+            let name = format!("{} of agency {}", taken.join(", "), agency.agency_id);
+            all.push((name, put(Item::Agency(Agency { policies: kept, officers, ..agency.clone() }))));
+        }
+    }
+    for issuer in earlier.issuers() {
+        let since = newest.issuers().find(|it| it.name == issuer.name).cloned();
+        let since = since.unwrap_or_else(|| TokenIssuer { keys: Vec::new(), ..issuer.clone() });
+        if since != *issuer {
+            let replace = ApplyPoliciesRequest { issuers: vec![since], ..ApplyPoliciesRequest::default() };
+            all.push((format!("earlier settings of issuer {}", issuer.name), Op::ApplyPolicies(replace)));
         }
     }
     // Do this after the agencies, because a policy that is assigned to an agency cannot be deleted.
@@ -466,5 +481,6 @@ fn described(policies: &Policies) -> BTreeSet<(String, Vec<u8>)> {
     let policy = |policy: &AccessPolicy| (format!("policy {}", policy.name), policy.encode_to_vec());
     let feed = |feed: &Feed| (format!("feed {}", feed.name), feed.encode_to_vec());
     let all = policies.agencies().map(agency).chain(policies.procedures().into_iter().map(procedure));
-    all.chain(policies.policies().map(policy)).chain(policies.feeds().map(feed)).collect()
+    let issuers = policies.issuers().map(|it| (format!("issuer {}", it.name), it.encode_to_vec()));
+    all.chain(issuers).chain(policies.policies().map(policy)).chain(policies.feeds().map(feed)).collect()
 }

@@ -83,7 +83,7 @@ fn action_name(action: WriteAction) -> Option<Text> {
     })
 }
 
-pub(crate) fn kind_name(kind: WriteKind) -> Text {
+pub fn kind_name(kind: WriteKind) -> Text {
     match kind {
         WriteKind::Create => m::WRITE_KIND_CREATE,
         WriteKind::Update => m::WRITE_KIND_UPDATE,

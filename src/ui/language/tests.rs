@@ -6,9 +6,10 @@ use super::*;
 use crate::m;
 
 /// Messages for programmers that quote constants of the protocol, such as `AS_OF` or the units of a gRPC timeout.
-const QUOTING_CONSTANTS: [&str; 13] = [
+const QUOTING_CONSTANTS: [&str; 14] = [
     "count-published-only-by-month",
     "gateway-not-listed",
+    "id-token-malformed",
     "json-other-dialect",
     "officer-mismatch",
     "protection-kind-values",

@@ -2,14 +2,19 @@
 //! bank account) for which agencies access data. An enum value is written as its protobuf name in lower case, without the prefix
 //! that names the enum.
 
+use std::path::{Path, PathBuf};
+
 use dancu_domain::policy::{is_sensitive, is_sensitive_attribute};
 use dancu_proto::registry::{
-    AccessPolicy, Agency, Attribute, CredentialType, LegalBasis, MatchStrength, Operation, PersonField,
-    Procedure, VerifyPermission,
+    AccessPolicy, Agency, AgencyOfficer, Attribute, CredentialType, LegalBasis, MatchStrength, Operation,
+    PersonField, Procedure, TokenIssuer, VerifyPermission,
 };
+use dancu_runtime::id_token;
 use serde::Deserialize;
 use serde_json::Value;
+use unicode_normalization::UnicodeNormalization;
 
+use crate::failure::read_text;
 use crate::json::{Words, renamed, whole, word};
 use crate::{Failure, json};
 
@@ -26,9 +31,42 @@ pub struct File {
     policy: Vec<FilePolicy>,
     #[serde(default)]
     agency: Vec<FileAgency>,
+    #[serde(default)]
+    issuer: Vec<FileIssuer>,
 }
 
 impl File {
+    /// Reads a file. Its text is normalized, because a keyboard may produce combining marks.
+    ///
+    /// # Errors
+    /// If the file cannot be read or parsed.
+    pub fn read(path: &Path) -> Result<Self, Failure> {
+        let text: String = read_text(path)?.nfc().collect();
+        toml::from_str(&text).map_err(|problem| Failure::Input(format!("{}: {problem}", path.display())))
+    }
+
+    /// The issuers of the file at `path`, with the keys from the files that they name.
+    ///
+    /// # Errors
+    /// If such a file is unusable.
+    pub fn issuers(&self, path: &Path) -> Result<Vec<TokenIssuer>, Failure> {
+        let read = |name: PathBuf| {
+            let path = path.with_file_name("").join(name);
+            let keys = id_token::public_keys(read_text(&path)?.trim_start_matches('\u{FEFF}').as_bytes());
+            keys.map_err(|why| Failure::Input(format!("{}: {why}", path.display())))
+        };
+        let issuer = |FileIssuer { name, url, audience, gateway, keys }| {
+            Ok(TokenIssuer {
+                name,
+                url,
+                audience,
+                gateway,
+                keys: keys.map(read).transpose()?.unwrap_or_default(),
+            })
+        };
+        self.issuer.iter().cloned().map(issuer).collect()
+    }
+
     /// Converts the file to API messages.
     ///
     /// # Errors
@@ -76,6 +114,12 @@ impl File {
             calls_per_day: a.calls_per_day,
             guesses_per_person: a.guesses_per_person,
             gateways: a.gateways,
+            issuer: a.issuer,
+            officers: a
+                .officers
+                .into_iter()
+                .map(|FileOfficer { subject, id, name, role }| AgencyOfficer { subject, id, name, role })
+                .collect(),
             ..Agency::default()
         });
         Ok((
@@ -153,6 +197,31 @@ struct FileAgency {
     guesses_per_person: u32,
     #[serde(default)]
     gateways: Vec<String>,
+    #[serde(default)]
+    issuer: String,
+    #[serde(default)]
+    officers: Vec<FileOfficer>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileOfficer {
+    subject: String,
+    id: String,
+    #[serde(default)]
+    name: String,
+    #[serde(default)]
+    role: String,
+}
+
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileIssuer {
+    name: String,
+    url: String,
+    audience: String,
+    gateway: String,
+    keys: Option<PathBuf>,
 }
 
 /// The items of a file, as API messages.
@@ -263,6 +332,14 @@ pub fn policy_json(policy: &AccessPolicy) -> Value {
     json
 }
 
+/// Formats an issuer as JSON, with only the names of its keys.
+pub fn issuer_json(issuer: &TokenIssuer) -> Value {
+    whole(&TokenIssuer {
+        keys: issuer.keys.iter().map(|key| id_token::key_name(key)).collect(),
+        ..issuer.clone()
+    })
+}
+
 pub fn procedure_json(procedure: &Procedure) -> Value {
     renamed(whole(procedure), "procedure_code", "code")
 }
@@ -287,7 +364,7 @@ pub fn sample() -> dancu_domain::policy::Policies {
 
     let sample: File = toml::from_str(include_str!("sample.toml")).expect("it is well formed");
     let (procedures, policies, agencies) = sample.parts().expect("each word is known");
-    let asked = ApplyPoliciesRequest { procedures, policies, agencies, deleted_policies: Vec::new() };
+    let asked = ApplyPoliciesRequest { procedures, policies, agencies, ..Default::default() };
     let rows = change::all(&Policies::default(), &asked).expect("it can be put");
     rows.into_values().fold(Policies::default(), |all, row| all.with(&PolicyRow { row: Some(row) }))
 }

@@ -1,10 +1,10 @@
 //! Formats the output of `dancu policy show`. The command can list the agencies, policies and administrative procedures, as JSON
 //! or as tables. It can also describe a single agency.
 
-use dancu_proto::registry::{AccessPolicy, Agency, ReadPoliciesResponse};
+use dancu_proto::registry::{AccessPolicy, Agency, ReadPoliciesResponse, TokenIssuer};
 use serde_json::{Value, json};
 
-use super::file::{agency_json, policy_json, procedure_json};
+use super::file::{agency_json, issuer_json, policy_json, procedure_json};
 use super::words;
 use crate::audit::Names;
 use crate::language::{localize, tr};
@@ -47,6 +47,7 @@ pub fn all_json(all: &ReadPoliciesResponse) -> Value {
     json!({
         "agencies": all.agencies.iter().map(agency_json).collect::<Vec<_>>(),
         "policies": all.policies.iter().map(policy_json).collect::<Vec<_>>(),
+        "issuers": all.issuers.iter().map(issuer_json).collect::<Vec<_>>(),
         "procedures": all.procedures.iter().map(procedure_json).collect::<Vec<_>>(),
     })
 }
@@ -84,5 +85,9 @@ pub fn all_text(all: &ReadPoliciesResponse) -> String {
     );
     let policies = wrapped_table(&["policy", "", ""], all.policies.iter().flat_map(policy).collect());
     let procedures = all.procedures.len();
-    format!("{agencies}\n\n{policies}\n\n{procedures} procedures: \"dancu procedures\" lists them")
+    let issuer = |it: &TokenIssuer| {
+        format!("issuer {}: {}, console {}, keys: {}\n", it.name, it.url, it.gateway, it.keys.len())
+    };
+    let issuers: String = all.issuers.iter().map(issuer).collect();
+    format!("{agencies}\n\n{policies}\n\n{issuers}{procedures} procedures: \"dancu procedures\" lists them")
 }

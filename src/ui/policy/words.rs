@@ -28,12 +28,19 @@ pub fn limits(agency: &Agency) -> Vec<Line> {
         0 => tr(m::POLICY_NO_LIMIT).to_owned(),
         calls => calls.to_string(),
     };
+    let officers: Vec<_> = agency
+        .officers
+        .iter()
+        .map(|it| format!("{} {} {} ({})", it.id, it.name, it.role, it.subject))
+        .collect();
     let guesses = localize(m::PolicyGuessesPerPerson { count: budget::guesses_of(agency) });
     lines([
         (m::POLICY_PROVINCES, provinces),
         (m::POLICY_COMMUNES, self::provinces(&agency.communes)),
         (m::POLICY_CALLS_PER_DAY, calls),
         (m::POLICY_GUESSES, guesses),
+        (m::POLICY_ISSUER, agency.issuer.clone()),
+        (m::POLICY_OFFICERS, officers.join("; ")),
         (
             m::POLICY_OPEN_REQUESTS,
             Some(agency.open_requests)

@@ -22,6 +22,18 @@ const OF_MARRIAGE: &[Doubt] = &[
     Doubt::CorrectedBefore,
     Doubt::PartyRegistered,
     Doubt::CitizenUnregistered,
+    Doubt::NumberUsed,
+];
+const OF_BIRTH: &[Doubt] = &[
+    Doubt::ParentAge,
+    Doubt::RecordedAlready,
+    Doubt::BirthInterval,
+    Doubt::OtherFather,
+    Doubt::FormerUnit,
+    Doubt::ProbableDuplicate,
+    Doubt::NoNationality,
+    Doubt::NoResidence,
+    Doubt::NumberUsed,
 ];
 const OF_MOVE: &[Doubt] = &[
     Doubt::HouseholdAddress,
@@ -54,17 +66,15 @@ const OF_DEREGISTRATION: &[Doubt] = &[
 fn raised_by(kind: &str) -> &'static [Doubt] {
     use Doubt as D;
     match kind {
-        "birth" => &[
-            D::ParentAge,
-            D::RecordedAlready,
-            D::BirthInterval,
-            D::OtherFather,
-            D::FormerUnit,
-            D::ProbableDuplicate,
-            D::NoNationality,
-            D::NoResidence,
+        "birth" => OF_BIRTH,
+        "death" => &[
+            D::EventDate,
+            D::HeadLeaves,
+            D::AnnulledBefore,
+            D::ActCorrected,
+            D::CorrectedBefore,
+            D::NumberUsed,
         ],
-        "death" => &[D::EventDate, D::HeadLeaves, D::AnnulledBefore, D::ActCorrected, D::CorrectedBefore],
         "divorce" => &[D::EventDate, D::OlderThanRecord, D::AnnulledBefore, D::ActCorrected],
         "marriage" => OF_MARRIAGE,
         "widow" => &[D::AnnulledBefore, D::ActCorrected, D::EventDate, D::OlderThanRecord],
@@ -77,9 +87,10 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::AnnulledBefore,
             D::CorrectedBefore,
             D::ActCorrected,
+            D::NumberUsed,
         ],
         "move" => OF_MOVE,
-        "correct" => &[D::ParentAge, D::BirthInterval, D::EventDate],
+        "correct" => &[D::ParentAge, D::BirthInterval, D::EventDate, D::NumberUsed],
         // The surviving record takes over the duplicate's parents and children.
         "merge" => &[
             D::BirthDate,
@@ -100,6 +111,7 @@ fn raised_by(kind: &str) -> &'static [Doubt] {
             D::AnnulledBefore,
             D::ActCorrected,
             D::CorrectedBefore,
+            D::NumberUsed,
         ],
         "nationality" => &[
             D::EarlierFact,

@@ -4,7 +4,7 @@ upload-introduction = Each person in the list is compared with the registry. You
 upload-file = List
 upload-file-help = an Excel workbook, CSV or JSON, at most { $size }
 upload-submit = Read the columns
-upload-privacy = The file stays on this machine. It is deleted when you are done, and when the console stops.
+upload-privacy = The file stays on the console's machine. It is deleted when you are done, and when the console stops.
 upload-no-file = Choose a file first.
 upload-too-large = The file is larger than { $size }: split it, or compare it with the command dancu check.
 upload-truncated = The browser did not send the whole file: choose it again.
@@ -44,7 +44,7 @@ compare-keep-going = The list is correct: continue anyway
 ## Results of a comparison
 
 results-empty-list = The list has no people.
-results-all-good = No row needs attention.
+results-all-good = No row needs attention. This covers neither values that the registry lacks, nor how the people in a row are related.
 results-need-attention = { $count } of { $total } rows need attention.
 results-download = Download the list with the results
 results-done = Done: delete the list here
@@ -58,3 +58,5 @@ results-line = line
 results-person = person in the list
 results-differing-value = value that differs
 results-note = note
+compare-show-all = Also show how the other columns are read
+upload-busy = Too many lists are open on this console. Try again later.

@@ -4,7 +4,7 @@ upload-introduction = Mỗi người trong danh sách được đối chiếu v�
 upload-file = Danh sách
 upload-file-help = bảng tính, CSV hoặc JSON, nhiều nhất { $size }
 upload-submit = Đọc các cột
-upload-privacy = Tệp chỉ nằm trên máy này và được xóa khi bạn làm xong hoặc khi bảng điều khiển dừng.
+upload-privacy = Tệp chỉ nằm trên máy chạy bảng điều khiển và được xóa khi bạn làm xong hoặc khi bảng điều khiển dừng.
 upload-no-file = Hãy chọn tệp trước.
 upload-too-large = Tệp lớn hơn { $size }: hãy chia nhỏ tệp, hoặc đối chiếu bằng lệnh `dancu check`.
 upload-truncated = Trình duyệt chưa gửi hết tệp: hãy chọn lại tệp.
@@ -41,7 +41,7 @@ compare-keep-going = Danh sách đúng: vẫn tiếp tục
 ## Results of a comparison
 
 results-empty-list = Danh sách không có người nào.
-results-all-good = Không có dòng nào cần xem lại.
+results-all-good = Không có dòng nào cần xem lại. Kết quả này không bao gồm thông tin mà sổ chưa có, và quan hệ giữa những người trong một dòng.
 results-need-attention = { $count } trong { $total } dòng cần xem lại.
 results-download = Tải danh sách kèm kết quả
 results-done = Xong: xóa danh sách ở đây
@@ -55,3 +55,5 @@ results-line = dòng
 results-person = người trong danh sách
 results-differing-value = giá trị khác với sổ đăng ký
 results-note = ghi chú
+compare-show-all = Xem cả cách đọc các cột còn lại
+upload-busy = Đang có quá nhiều danh sách được mở. Hãy thử lại sau.

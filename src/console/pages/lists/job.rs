@@ -23,13 +23,14 @@ use std::time::Duration;
 use dancu_client::Client;
 use dancu_lists::check::{Check, Ending, Finding, Format, List, Progress, Section, Summary};
 use dancu_lists::import::answers::SavedAnswers;
-use dancu_lists::import::{self, Corrections, Layout, Purpose, Row, Understood};
+use dancu_lists::import::{self, Corrections, Layout, Row, Understood};
 use dancu_proto::registry::{Person, ReadOptions};
 use dancu_ui::Failure;
 use dancu_ui::language::{self, Language};
 use parking_lot::Mutex;
 use tempfile::TempDir;
 use tokio::runtime::Handle;
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
@@ -80,6 +81,9 @@ pub struct Job {
     pub length: u64,
     state: Mutex<State>,
     ended: CancellationToken,
+    answers: SavedAnswers,
+    /// The list's share of a hosted console's room for uploads.
+    _room: Option<OwnedSemaphorePermit>,
 }
 
 /// Sections of a report in both languages, because the clerk can switch the language at any time.
@@ -163,10 +167,16 @@ impl Job {
     ///
     /// # Errors
     /// Why the list cannot be compared, in the user's language.
-    pub async fn open(directory: TempDir, list: PathBuf, reader: Reader) -> Result<Self, String> {
+    pub async fn open(
+        directory: TempDir,
+        list: PathBuf,
+        answers: SavedAnswers,
+        room: Option<OwnedSemaphorePermit>,
+        reader: Reader,
+    ) -> Result<Self, String> {
         let read = move || {
             let (opened, corrections) =
-                reader.write(|| open(&list).map_err(|why| user_message(&why, directory.path())))?;
+                reader.write(|| open(&list, &answers).map_err(|why| user_message(&why, directory.path())))?;
             Ok(Self {
                 copy: Format::of_list(&opened).beside(&list),
                 directory,
@@ -179,6 +189,8 @@ impl Job {
                 remembers: AtomicBool::new(false),
                 state: Mutex::new(State::Open),
                 ended: CancellationToken::new(),
+                answers,
+                _room: room,
             })
         };
         spawn_blocking(read).await.map_err(|panic| panic.to_string())?
@@ -288,7 +300,7 @@ impl Job {
         }
         // If saving fails, the clerk sees why, and can continue without it.
         if self.remembers.swap(false, Ordering::Relaxed) {
-            SavedAnswers::of_user(Purpose::Check).save(reader.layout(), &corrections)?;
+            self.answers.save(reader.layout(), &corrections)?;
         }
         let check = Check::prepare(list, &self.copy, client, ReadOptions::default()).await?;
         *self.account.lock() = Account::new(|| check.preview());
@@ -329,9 +341,9 @@ impl Job {
 }
 
 /// Opens a list with the corrections that were saved for its headers.
-fn open(path: &Path) -> Result<(List, Corrections), Failure> {
+fn open(path: &Path, answers: &SavedAnswers) -> Result<(List, Corrections), Failure> {
     let list = List::open(path, None)?;
-    let (saved, _) = SavedAnswers::of_user(Purpose::Check).load(list.source.layout())?;
+    let (saved, _) = answers.load(list.source.layout())?;
     Ok((if saved.is_empty() { list } else { List::corrected(path, None, &saved)? }, saved))
 }
 

@@ -24,6 +24,8 @@ use axum::http::header::{CONTENT_DISPOSITION, CONTENT_LENGTH, CONTENT_TYPE};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use bytes::Bytes;
+use dancu_lists::import::Purpose;
+use dancu_lists::import::answers::SavedAnswers;
 use futures::stream;
 use tokio::fs::File;
 use tokio::io::AsyncReadExt as _;
@@ -67,14 +69,14 @@ async fn show(State(console): State<Arc<Console>>, reader: Reader) -> Response {
 }
 
 fn page(console: &Console, reader: &Reader, refused: Option<&str>) -> Response {
-    let context = console.last_officer.context(&FormData::default(), &console.client);
+    let context = console.user.usual(&console.client);
     let job = console.list_job.job();
     console.page(reader, Some(TAB), || view::content(job.as_deref(), &context, refused))
 }
 
 /// Handles the upload of a list.
 async fn receive(State(console): State<Arc<Console>>, reader: Reader, request: Request) -> Response {
-    match read(&reader, request).await {
+    match read(&console, &reader, request).await {
         Ok(job) => {
             console.list_job.replace(Some(job));
             start().await.into_response()
@@ -83,15 +85,25 @@ async fn receive(State(console): State<Arc<Console>>, reader: Reader, request: R
     }
 }
 
-async fn read(reader: &Reader, request: Request) -> Result<Job, String> {
+async fn read(console: &Console, reader: &Reader, request: Request) -> Result<Job, String> {
     let refused = |why: upload::Refusal| reader.write(|| why.text());
+    let (mut answers, mut room) = (SavedAnswers::of_user(Purpose::Check), None);
+    if let Some(site) = &console.site {
+        let length = request.headers().get(CONTENT_LENGTH).and_then(|it| it.to_str().ok()?.parse().ok());
+        room = site.reserve_upload(length.unwrap_or(u64::MAX).min(upload::MAX_FILE_BYTES));
+        if room.is_none() {
+            upload::discard(request).await;
+            return Err(refused(upload::Refusal::Busy));
+        }
+        answers = answers.of_agency(&console.client.options().agency_id);
+    }
     let directory = job::directory().map_err(|error| refused(upload::Refusal::Disk(error)))?;
     let list = upload::save(request, directory.path()).await.map_err(refused)?;
-    Job::open(directory, list, reader.clone()).await
+    Job::open(directory, list, answers, room, reader.clone()).await
 }
 
 async fn compare(State(console): State<Arc<Console>>, reader: Reader, entries: FormData) -> Redirect {
-    let context = console.last_officer.context(&entries, &console.client);
+    let context = console.user.context(&entries, &console.client);
     if let Some(job) = console.list_job.job() {
         let corrections = view::corrections(&job.layout(), &entries);
         job.remembers.store(entries.has(view::REMEMBER), Ordering::Relaxed);

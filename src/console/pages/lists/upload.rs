@@ -38,6 +38,8 @@ pub enum Refusal {
     Missing,
     /// The file is larger than [`MAX_FILE_BYTES`].
     TooLarge,
+    /// Other users' lists take all the room.
+    Busy,
     /// The browser did not send the whole file.
     Truncated,
     /// The file cannot be written.
@@ -50,6 +52,7 @@ impl Refusal {
         match self {
             Self::Missing => localize(m::UPLOAD_NO_FILE),
             Self::TooLarge => localize(m::UploadTooLarge { size: binary(MAX_FILE_BYTES) }),
+            Self::Busy => localize(m::UPLOAD_BUSY),
             Self::Truncated => localize(m::UPLOAD_TRUNCATED),
             Self::Disk(error) => localize(m::UploadDiskError { error }),
         }
@@ -68,6 +71,11 @@ pub async fn save(request: Request, directory: &Path) -> Result<PathBuf, Refusal
     let saved = form.save(&boundary, directory, MAX_FILE_BYTES).await;
     form.drop_rest().await;
     saved
+}
+
+/// Reads an upload without saving it.
+pub async fn discard(request: Request) {
+    Form::new(request.into_body().into_data_stream()).drop_rest().await;
 }
 
 /// A streaming parser of a multipart body.

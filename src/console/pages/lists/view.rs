@@ -107,17 +107,18 @@ fn review(job: &Job, context: &Context) -> Markup {
         @if !undecided.is_empty() {
             p.finding.warning role="status" { a href="#columns" { (localize(m::CompareUndecided { columns: undecided.join("; ") })) } }
         }
-        (job.with_account(sections))
+        div.decided[!undecided.is_empty()] { (job.with_account(sections)) }
         form.card method="post" action=(COMPARE) {
             @if !columns.is_empty() {
                 details #columns open[!undecided.is_empty()] {
                     summary { (tr(m::COMPARE_CORRECT)) }
                     (captioned(tr(m::COMPARE_COLUMNS), "words", headings("", &[m::COMPARE_COLUMN, m::COMPARE_MEANING]), html! {
-                        @for column in &columns { tr {
+                        @for column in &columns { tr.decided[!undecided.is_empty() && column.doubt.is_none()] {
                             th scope="row" { (column.column) @if let Some(why) = column.doubt { div.warning.small { (tr(why)) } } }
                             td { (choice(&layout, column)) }
                         } }
                     }))
+                    @if !undecided.is_empty() { label.choice { input #all-columns type="checkbox"; " " (tr(m::COMPARE_SHOW_ALL)) } }
                     label.choice {
                         input type="checkbox" name=(REMEMBER) value="1" checked[job.remembers.load(Ordering::Relaxed)];
                         " " (tr(m::COMPARE_REMEMBER))
@@ -151,7 +152,7 @@ fn choice(layout: &Layout, column: &Understood) -> Markup {
             }
             @if meaning.is_some() || is_undecided { option value=(IGNORED) { (tr(m::COMPARE_COLUMN_IGNORED)) } }
             @for (person, whose) in &people {
-                optgroup label=(person) { @for field in offered_fields() { option value={ (field) (whose) } { (field_label(field)) } } }
+                optgroup label=(person) { @for field in offered_fields() { option value={ (field) (whose) } { (field_label(&field)) } } }
             }
         }
     }

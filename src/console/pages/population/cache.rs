@@ -25,6 +25,7 @@ use tokio::time::timeout;
 
 use crate::Console;
 use crate::pages::problem::with_timeout;
+use crate::pages::register::Context;
 
 /// How long a page waits for results.
 const TIMEOUT: Duration = Duration::from_millis(600);
@@ -71,6 +72,8 @@ pub struct Fetched {
     pub is_of_today: bool,
     /// The current number of people in the registry, for a user who may see only that total.
     pub on_record: Option<u64>,
+    /// The user's own commune, and its exact population today.
+    pub commune: Option<(String, u64)>,
 }
 
 /// An LRU cache of query results.
@@ -231,9 +234,24 @@ impl CountQuery {
 }
 
 /// If nothing is published for the month, adds whatever the user may see of today's data: the exact counts for an agency that may
-/// read statistics, and the total number of people for an operator.
-pub async fn add_current_counts(console: &Console, month: Month, edition: UnitEdition, found: &mut Fetched) {
+/// read statistics, and the total number of people for an operator. A commune always gets its own count instead.
+pub async fn add_current_counts(
+    console: &Console,
+    context: &Context,
+    month: Month,
+    edition: UnitEdition,
+    found: &mut Fetched,
+) {
     let query = CountQuery { subject: Subject::Ages, month, edition };
+    let (client, commune) = (context.client(&console.client), context.commune());
+    if !commune.is_empty() {
+        match with_timeout(CountQuery { subject: Subject::Communes, ..query }.fetch_today(&client)).await {
+            Ok(Ok(counts)) => found.commune = Some((commune, counts.iter().map(|count| count.people).sum())),
+            Ok(Err(records)) => found.counting = Some(records),
+            Err(_) => {}
+        }
+        return;
+    }
     if found.answers.get(&query).is_none_or(|counts| !counts.is_empty()) {
         return;
     }
@@ -247,7 +265,7 @@ pub async fn add_current_counts(console: &Console, month: Month, edition: UnitEd
         if !found.answers.contains_key(&query) {
             continue;
         }
-        match with_timeout(query.fetch_today(&console.client)).await {
+        match with_timeout(query.fetch_today(&client)).await {
             Ok(Ok(counts)) if !counts.is_empty() => {
                 found.answers.insert(query, counts);
                 found.is_of_today = true;

@@ -60,9 +60,10 @@ async fn show(
 
 /// Fetches the statistics for a selection.
 async fn find(console: &Console, cache: &Arc<FigureCache>, choice: &Choice, present: Month) -> Fetched {
-    let mut found = cache.find(&console.client, &choice.queries()).await;
+    let context = console.user.usual(&console.client);
+    let mut found = cache.find(&context.client(&console.client), &choice.queries()).await;
     if choice.month == present {
-        cache::add_current_counts(console, present, choice.edition, &mut found).await;
+        cache::add_current_counts(console, &context, present, choice.edition, &mut found).await;
     }
     found
 }

@@ -43,9 +43,12 @@ pub fn page(summary: &Summary, present: Month) -> Content {
     let charts = CHARTS.into_iter().filter(|(name, _)| *name != COMMUNES || choice.province.is_some());
     let charts = charts.map(|(name, chart)| (name, chart(summary)));
     let body = html! {
+        @if let Some((commune, people)) = &found.commune {
+            p.finding { strong { (localize(m::PopulationOfCommune { commune, count: grouped(*people) })) } br; (tr(m::POPULATION_DIVIDED_COMMUNES)) }
+        }
         (form(choice, present))
         (state(summary))
-        (figures(summary))
+        @if found.commune.is_none() || summary.people(choice.month) != Some(0) { (figures(summary)) }
         div.cards.wide.charts {
             @for (name, chart) in charts {
                 @if !is_whole || chart.sheet.has_figures() { (card(name, chart, summary)) }
@@ -111,8 +114,7 @@ fn state(summary: &Summary) -> Markup {
         } @else if summary.people(month) == Some(0) {
             p.finding {
                 (localize(m::PopulationNothingPublished { day: choice::first_day(month) }))
-                " " (tr(m::POPULATION_EXACT_HINT))
-                pre { "dancu stats --exact --by province" }
+                @if found.commune.is_none() { " " (tr(m::POPULATION_EXACT_HINT)) pre { "dancu stats --exact --by province" } }
             }
         }
     }

@@ -1,7 +1,8 @@
 //! The request context, which tells the registry who makes a call and why. It consists of the officer (the clerk's id), the
 //! purpose, the legal basis, the administrative procedure that the call is for, the case number, and the person's consent.
 //!
-//! The options of `dancu console` set the defaults. The user can change the values, and hidden form fields carry them from page
+//! The options of `dancu console` and the office's policies set the defaults.
+//! The user can change the values, and hidden form fields carry them from page
 //! to page. The officer is the exception: the console keeps it in memory, so that returning to an earlier page never attributes a
 //! call to an earlier officer. If the console runs with an officer's certificate, that officer is used, and no form can change it.
 
@@ -13,18 +14,23 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use dancu_client::{Client, ClientError, ClientOptions};
+use dancu_domain::policy::Licence;
 use dancu_domain::validate::MAX_STALENESS_MS;
 use dancu_forms::{Field, Input, Mistake};
-use dancu_proto::registry::{Consistency, LegalBasis, PersonKey, ReadOptions, ResponseMeta};
+use dancu_proto::registry::{
+    Consistency, LegalBasis, Operation, PersonKey, ReadOptions, RequestContext, ResponseMeta,
+};
 use dancu_runtime::tls::Officer;
 use dancu_ui::json::{Words as _, named, word};
 use dancu_ui::language::{Text, localize, tr};
 use maud::{Markup, html};
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use tonic::Code;
 
 use super::{PERSON, TAB, field};
 use crate::frame::Content;
+use crate::office::Office;
 use crate::pages::entries::{FormData, hidden};
 use crate::pages::problem;
 use crate::pages::visits::VisitRequest;
@@ -45,11 +51,58 @@ const OFFICER: &str = ".officer";
 /// The registry's limit on the length of an officer id, in characters.
 const OFFICER_CHARS: usize = Officer::ID_CHARS;
 
-/// The officer that the user entered last. One value suffices, because a console has one user.
-#[derive(Default)]
-pub struct LastOfficer(Mutex<String>);
+/// How long the description of the office is used before it is requested again, and how long a page waits for it.
+const OFFICE_LIFETIME: Duration = Duration::from_secs(5);
+const OFFICE_TIMEOUT: Duration = Duration::from_secs(1);
 
-impl LastOfficer {
+/// What the console remembers about its user.
+#[derive(Default)]
+pub struct User {
+    /// The officer that the user entered last.
+    officer: Mutex<String>,
+    /// The last purpose and legal basis that a policy covered.
+    purpose: Mutex<Option<[String; 2]>>,
+    office: Mutex<Option<Arc<Office>>>,
+    asked_at: Mutex<Option<Instant>>,
+}
+
+impl User {
+    /// A user who has just been described.
+    pub fn of(office: Office) -> Self {
+        Self {
+            office: Some(Arc::new(office)).into(),
+            asked_at: Some(Instant::now()).into(),
+            ..Self::default()
+        }
+    }
+
+    /// Requests the description of the office, if that is due.
+    ///
+    /// # Errors
+    /// Those of the call. The earlier description then stays.
+    pub async fn refresh(&self, client: &Client) -> Result<(), ClientError> {
+        if self.asked_at.lock().is_some_and(|at| at.elapsed() < OFFICE_LIFETIME) {
+            return Ok(());
+        }
+        let client =
+            client.with_options(ClientOptions { deadline: OFFICE_TIMEOUT, ..client.options().clone() });
+        let described = client.describe_caller().await;
+        *self.asked_at.lock() = Some(Instant::now());
+        *self.office.lock() = Office::of(described?).map(Arc::new);
+        Ok(())
+    }
+
+    /// The officer whom a token or a certificate proves.
+    pub fn proven(&self, client: &Client) -> Option<Officer> {
+        let described = self.office.lock().as_ref().and_then(|office| office.officer.clone());
+        described.or_else(|| client.options().certificates.officer().cloned())
+    }
+
+    /// The context of a page that was requested without a form.
+    pub fn usual(&self, client: &Client) -> Context {
+        self.complete(&FormData::default(), client)
+    }
+
     /// The context from a submitted form, whose officer is remembered.
     pub fn context(&self, entries: &FormData, client: &Client) -> Context {
         self.take_from(&mut entries.clone());
@@ -59,29 +112,47 @@ impl LastOfficer {
     /// Remembers a form's officer and removes it from the form. An invalid officer stays in the form, to be shown with its error.
     pub fn take_from(&self, entries: &mut FormData) {
         if (1..=OFFICER_CHARS).contains(&entries.get(OFFICER).chars().count()) {
-            entries.get(OFFICER).clone_into(&mut self.0.lock());
+            entries.get(OFFICER).clone_into(&mut self.officer.lock());
             entries.remove(OFFICER);
+        }
+        let values = NAMES.map(|name| entries.get(name).to_owned());
+        let stated = Context { values, certified: None, office: self.office.lock().clone() };
+        if entries.has(NAMES[1]) && stated.licence().is_some() {
+            let [_, purpose, basis, ..] = stated.values;
+            *self.purpose.lock() = Some([purpose, basis]);
         }
     }
 
     /// The context from a stored form. If the form has no officer, the last officer is used.
     pub fn complete(&self, entries: &FormData, client: &Client) -> Context {
-        let mut context = Context::of(entries, client);
-        let officer = self.0.lock();
-        if context.certified.is_none() && !entries.has(OFFICER) && !officer.is_empty() {
-            context.values[0].clone_from(&officer);
+        let (certified, office) = (self.proven(client), self.office.lock().clone());
+        let mut context = Context { certified, office, ..Context::of(entries, client) };
+        let officer = self.officer.lock();
+        match &context.certified {
+            Some(proven) => context.values[0] = proven.id.to_string(),
+            None if !entries.has(OFFICER) && !officer.is_empty() => context.values[0].clone_from(&officer),
+            None => {}
+        }
+        if let Some(last) = self.purpose.lock().as_ref().filter(|_| !entries.has(NAMES[1])) {
+            context.values[1..3].clone_from_slice(last);
+        }
+        if let Some(whole) = context.office.as_ref().and_then(|office| office.completed(&context.stated())) {
+            let basis = word(whole.legal_basis()).to_owned();
+            context.values[1..4].clone_from_slice(&[whole.purpose, basis, whole.procedure_code]);
         }
         context
     }
 }
 
 /// The context of a page's calls.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct Context {
     /// The values of the form fields, in the order of [`NAMES`].
     values: [String; 6],
-    /// The officer in the console's certificate.
+    /// The proven officer.
     certified: Option<Officer>,
+    /// `None` if the registry has not described it.
+    pub office: Option<Arc<Office>>,
 }
 
 impl Context {
@@ -102,11 +173,36 @@ impl Context {
                 entries.get(name).clone_into(value);
             }
         }
-        let certified = options.certificates.officer().cloned();
-        if let Some(officer) = &certified {
-            context[0] = officer.id.to_string();
-        }
-        Self { values: context, certified }
+        Self { values: context, certified: None, office: None }
+    }
+
+    /// The parts of the context on which permissions depend.
+    fn stated(&self) -> RequestContext {
+        let [_, purpose, basis, procedure_code, case_id, _] = self.values.clone();
+        let legal_basis = named::<LegalBasis>(&basis).unwrap_or_default().into();
+        RequestContext { purpose, legal_basis, procedure_code, case_id, ..RequestContext::default() }
+    }
+
+    fn licence(&self) -> Option<Licence> {
+        self.office.as_ref()?.licence(self.stated())
+    }
+
+    /// Whether to offer something that needs an operation. True if the permissions are unknown.
+    pub fn may(&self, operation: Operation) -> bool {
+        let needs_records = matches!(operation, Operation::History | Operation::Review | Operation::Approve);
+        self.licence()
+            .is_none_or(|it| it.may(operation, "").is_ok() && (!needs_records || it.may_read_whole().is_ok()))
+    }
+
+    /// Whether to offer the queues of change requests.
+    pub fn reviews(&self) -> bool {
+        self.may(Operation::Review) || self.may(Operation::Approve)
+    }
+
+    /// The office's own commune, as a form takes it; empty if it has none or several.
+    pub fn commune(&self) -> String {
+        let commune = self.office.as_ref().and_then(|office| office.commune());
+        commune.map(|unit| format!("{}, {}", unit.name, unit.province_name)).unwrap_or_default()
     }
 
     /// The client for calls in this context.
@@ -188,7 +284,14 @@ impl Context {
 
     /// The context's visible form fields. All but the officer are collapsed, unless one has an error or `is_open` is set.
     pub fn fields(&self, is_open: bool, mistakes: &[Mistake]) -> Markup {
-        let [officer, others @ ..] = Self::form_fields();
+        let [officer, mut others @ ..] = Self::form_fields();
+        if let Some((office, purposes)) =
+            self.office.as_ref().and_then(|office| Some((office, office.purposes()?)))
+        {
+            others[0].input = Input::Choice(purposes);
+            others[1].input =
+                Input::Choice(office.legal_bases().into_iter().map(|basis| word(basis).to_owned()).collect());
+        }
         let has_error = mistakes.iter().any(|mistake| NAMES[1..].contains(&mistake.field.as_str()));
         html! {
             @if let Some(certified) = &self.certified {
@@ -197,7 +300,7 @@ impl Context {
                 (field::shown(&officer, 0, &self.values[0], mistakes))
             }
             details open[is_open || has_error] {
-                summary { (tr(m::CONTEXT_DETAILS)) }
+                summary { (tr(m::CONTEXT_DETAILS)) @if !self.values[1].is_empty() { ": " (self.values[1]) } }
                 @for (other, value) in others.iter().zip(&self.values[1..]) { (field::shown(other, 0, value, mistakes)) }
             }
         }
@@ -247,7 +350,7 @@ impl FromRequestParts<Arc<Console>> for PersonRequest {
         let entries = &page.visit.entries;
         // If the form identifies no person, redirect to the search.
         let key = entries.get("key").parse().map_err(|_| Redirect::to(TAB.path).into_response())?;
-        let context = console.last_officer.complete(entries, &console.client);
+        let context = console.user.complete(entries, &console.client);
         let request = Self { page, context, key };
         match request.page.reader.write(|| request.context.officer_error()) {
             None => Ok(request),

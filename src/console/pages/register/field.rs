@@ -43,6 +43,18 @@ pub fn followed_by(field: &Field, row: usize, value: &str, mistakes: &[Mistake],
             @if field.input == Input::Flag {
                 (notes)
                 label.choice for=(id) { (input) " " (field.label) }
+            } @else if let Some(words) = few_choices(field) {
+                fieldset.plain.radios aria-describedby=[Some(&described_by).filter(|ids| !ids.is_empty())] {
+                    legend { (field.label) }
+                    (notes)
+                    @for (place, word) in words.iter().filter(|word| !word.is_empty()).enumerate() {
+                        @let is_chosen = word == if value.is_empty() { &words[0] } else { value };
+                        label.choice {
+                            input id=[(place == 0).then_some(&id)] type="radio" name=(field.name) value=(word) checked[is_chosen];
+                            (words::name(word))
+                        }
+                    }
+                }
             } @else {
                 label for=(id) {
                     (field.label)
@@ -53,6 +65,13 @@ pub fn followed_by(field: &Field, row: usize, value: &str, mistakes: &[Mistake],
             (below)
         }
     }
+}
+
+/// The choices of a field that is shown as radio buttons, which a user cannot clear again.
+fn few_choices(field: &Field) -> Option<&[String]> {
+    let Input::Choice(words) = &field.input else { return None };
+    (!field.repeated && words.len() <= 5 && (field.required || !words.contains(&String::new())))
+        .then_some(words)
 }
 
 fn input(field: &Field, id: &str, value: &str, described_by: &str, is_invalid: bool) -> Markup {

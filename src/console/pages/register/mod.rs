@@ -3,6 +3,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | search.rs | finds people by identification number, by the QR code of a card, or by name |
+//! | header.rs | the search box and the link to a new event on every page |
 //! | record.rs | a person's record, its history, and the household |
 //! | documents.rs | a person's documents, and whether a scanned card is in force |
 //! | asked.rs | the list of who accessed a person's data |
@@ -30,6 +31,7 @@ mod documents;
 mod event;
 mod extract;
 mod field;
+mod header;
 mod people;
 mod permitted;
 mod record;
@@ -42,9 +44,10 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::DefaultBodyLimit;
-use axum::routing::get;
+use axum::routing::{get, post};
 
-pub use self::context::{Context, LastOfficer};
+pub use self::context::{Context, User};
+pub use self::header::shortcuts;
 pub use self::people::display_name;
 use super::visits::{self, MAX_FORM_BYTES};
 use crate::frame::Tab;
@@ -90,6 +93,8 @@ pub struct Results {
 pub fn routes() -> Router<Arc<Console>> {
     Router::new()
         .route(TAB.path, get(search::show).post(visits::open))
+        .route(header::FIND, post(header::find))
+        .route(header::EVENTS, get(header::events))
         .route(PERSON, get(record::show).post(visits::open))
         .route(HISTORY, get(record::show_changes).post(visits::open))
         .route(HOUSEHOLD, get(record::show_household).post(visits::open))

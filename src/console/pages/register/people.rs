@@ -15,6 +15,7 @@ use maud::{Markup, html};
 use tokio::time::timeout;
 
 use super::permitted;
+use crate::m;
 
 /// The fields that identify a person on a page.
 const NAME_FIELDS: [PersonField; 4] =
@@ -77,6 +78,18 @@ async fn read(client: Client, key: PersonKey, options: ReadOptions) -> Result<Na
     let (standing, revision) = (answer.standing(), answer.meta.map_or(0, |meta| meta.revision));
     let redirected = answer.resolution.is_some_and(|it| it.cancelled || it.merged_from != 0);
     Ok(Named { person: answer.person.unwrap_or_default(), standing, revision, redirected })
+}
+
+/// Renders the button that opens a person's record, if that could be read.
+pub fn link(people: &People, uid: u64) -> Markup {
+    html! {
+        @if let Some(named) = people.get(&uid) {
+            button.link name="key" value={ "uid=" (uid) } { (display_name(&named.person)) }
+            (badge(named.standing))
+        } @else {
+            span.quiet { (tr(m::RECORD_UNAVAILABLE)) }
+        }
+    }
 }
 
 /// A person's name and date of birth, or else the personal id.

@@ -3,7 +3,7 @@
 
 use dancu_client::{Client, ClientError};
 use dancu_proto::registry::{
-    ErrorReason, ExplainRequest, ExplainResponse, PersonField, PersonKey, ReadOptions,
+    ChangeRequest, ErrorReason, ExplainRequest, ExplainResponse, PersonField, PersonKey, ReadOptions,
     ReadPersonAttributesResponse, ReadPersonResponse,
 };
 use dancu_ui::json::{Words as _, word};
@@ -19,6 +19,8 @@ pub struct Record {
     pub answer: ReadPersonResponse,
     /// The fields that were not read.
     pub withheld: Vec<PersonField>,
+    /// The open change requests about the person, which only the record's page reads.
+    pub requests: Option<Result<Vec<ChangeRequest>, ClientError>>,
 }
 
 /// Reads the whole record or, if that is not permitted, the fields of the call's procedure. Failing that, reads every field that
@@ -29,7 +31,7 @@ pub struct Record {
 pub async fn read(client: Client, key: PersonKey, options: ReadOptions) -> Result<Record, ClientError> {
     let denial = match client.read(key.clone(), options).await {
         Err(error) if error.reason() == ErrorReason::AttributeNotPermitted => error,
-        answer => return Ok(Record { answer: answer?, withheld: Vec::new() }),
+        answer => return Ok(Record { answer: answer?, ..Record::default() }),
     };
     let all = PersonField::NUMBERS.iter().filter_map(|number| PersonField::try_from(*number).ok());
     let mut withheld: Vec<PersonField> = all.collect();
@@ -47,7 +49,7 @@ pub async fn read(client: Client, key: PersonKey, options: ReadOptions) -> Resul
     withheld.retain(|field| !fields.contains(field));
     let ReadPersonAttributesResponse { meta, person, resolution, standing, .. } =
         client.read_attributes(key, &fields, options).await?;
-    Ok(Record { answer: ReadPersonResponse { meta, person, resolution, standing }, withheld })
+    Ok(Record { answer: ReadPersonResponse { meta, person, resolution, standing }, withheld, requests: None })
 }
 
 /// Reads those of the wanted fields that the agency may read.

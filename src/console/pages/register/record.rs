@@ -10,7 +10,8 @@ use axum::response::Response;
 use dancu_client::{Client, ClientError};
 use dancu_domain::matching::full_name;
 use dancu_proto::registry::{
-    Consistency, Fact, Person, PersonField, ReadHouseholdResponse, ReadOptions, ReadPersonHistoryResponse,
+    Consistency, Fact, Operation, Person, PersonField, ReadHouseholdResponse, ReadOptions,
+    ReadPersonHistoryResponse,
 };
 use dancu_ui::answer::resolution_text;
 use dancu_ui::facts;
@@ -25,7 +26,7 @@ use super::context::{Context, PersonRequest, stale_read_warning};
 use super::event::buttons::{self, Subject};
 use super::people::People;
 use super::permitted::{self, Record};
-use super::{ASKED, EXTRACT, HISTORY, HOUSEHOLD, PERSON, documents, people, relatives};
+use super::{ASKED, EXTRACT, HISTORY, HOUSEHOLD, PERSON, desk, documents, people, relatives};
 use crate::m;
 use crate::pages::entries::hidden;
 use crate::pages::problem::with_timeout;
@@ -81,12 +82,32 @@ pub async fn read(request: &PersonRequest) -> Result<(Record, People), ClientErr
             with_timeout(relatives::uid(&client, &stated, relative, options)).await.unwrap_or(0);
     }
     let uids = person.relations.iter().map(|relative| relative.person_uid).collect();
+    let is_current = record
+        .answer
+        .meta
+        .as_ref()
+        .is_some_and(|meta| meta.consistency_served() != Consistency::BoundedStale);
+    // A node that describes no office may ignore the filter by person too.
+    if is_current && request.context.office.is_some() && request.context.reviews() {
+        record.requests = Some(desk::queue::about(&client, stated.uid).await);
+    }
     Ok((record, people::by_uid(&client, uids, options).await))
+}
+
+/// Renders the open change requests about a person.
+pub fn open_requests(context: &Context, record: &Record) -> Markup {
+    html! {
+        @match &record.requests {
+            Some(Ok(open)) if !open.is_empty() => section.card { h2 { (tr(m::DESK_OF_RECORD)) } (desk::queue::rows(m::DESK_OF_RECORD, open, None, context)) },
+            Some(Err(_)) => p.finding.warning { (tr(m::DESK_OF_RECORD_UNKNOWN)) },
+            _ => {},
+        }
+    }
 }
 
 /// Renders the body of the record page. `card` is the QR code by which the person was found.
 pub fn body(context: &Context, record: &Record, relatives: &People, card: Option<&str>) -> Markup {
-    let Record { answer, withheld } = record;
+    let Record { answer, withheld, .. } = record;
     let person = &answer.person.clone().unwrap_or_default();
     let resolution = &answer.resolution.clone().unwrap_or_default();
     let (key, how) = (format!("uid={}", person.uid), resolution_text(resolution));
@@ -107,12 +128,13 @@ pub fn body(context: &Context, record: &Record, relatives: &People, card: Option
             form.links method="post" action=(HISTORY) {
                 (context.hidden()) (hidden("key", &key))
                 @if !person.residence_file_no.is_empty() { button.link formaction=(HOUSEHOLD) { (tr(m::HOUSEHOLD_TITLE)) } }
-                button.link { (tr(m::RECORD_SHOW_HISTORY)) }
-                button.link formaction=(ASKED) { (tr(m::RECORD_ACCESSES)) }
+                @if context.may(Operation::History) { button.link { (tr(m::RECORD_SHOW_HISTORY)) } }
+                @if context.may(Operation::DiscloseAccesses) { button.link formaction=(ASKED) { (tr(m::RECORD_ACCESSES)) } }
                 button.link formaction=(EXTRACT) { (tr(m::EXTRACT_TITLE)) }
-                button.link formaction=(super::desk::REPORT) { (tr(m::REPORT_TITLE)) }
+                @if context.may(Operation::Report) { button.link formaction=(desk::REPORT) { (tr(m::REPORT_TITLE)) } }
             }
         }
+        (open_requests(context, record))
         form method="post" action=(PERSON) { (context.hidden()) (groups(person, withheld, relatives)) }
         (documents::list(person, withheld, standing, &today))
     }
@@ -165,10 +187,7 @@ fn one(field: &str, item: &Value, relatives: &People) -> Markup {
     html! {
         @if let Some(uid) = item.get("person_uid").and_then(Value::as_u64) {
             (item.get("kind").map(|kind| words::line("kind", kind)).unwrap_or_default()) ": "
-            button.link name="key" value={ "uid=" (uid) } {
-                (relatives.get(&uid).map_or_else(|| localize(m::RECORD_OPEN), |named| people::display_name(&named.person)))
-            }
-            @if let Some(named) = relatives.get(&uid) { (people::badge(named.standing)) }
+            (people::link(relatives, uid))
             @if !stated.is_empty() { " " span.quiet { (localize(m::RecordStated { stated: &stated })) } }
         } @else { (words::line(field, item)) }
     }
@@ -267,6 +286,7 @@ pub fn household(context: &Context, key: &str, found: &ReadHouseholdResponse) ->
                         td data-name=(tr(m::HOUSEHOLD_PERSONAL_ID)) { (member.personal_id) }
                     } }
                 }))
+                p.quiet { (tr(m::HOUSEHOLD_SCOPE)) }
             }
         }
         @if !found.members.is_empty() {

@@ -8,7 +8,7 @@ use dancu_forms::{Field, Input, Mistake, for_forms};
 use dancu_lists::import::{address, typed};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    CredentialType, FindPersonsRequest, FindPersonsResponse, MatchStrength, PersonKey,
+    CredentialType, FindPersonsRequest, FindPersonsResponse, MatchStrength, Operation, PersonKey,
 };
 use dancu_sha256::{hex, unhex};
 use dancu_ui::json::{Words as _, fields};
@@ -19,7 +19,6 @@ use serde_json::{Map, Value};
 
 use super::context::{self, Context, PersonRequest, stale_read_warning};
 use super::documents::CardCheck;
-use super::event::buttons;
 use super::{PERSON, TAB, field, people, record};
 use crate::frame::Content;
 use crate::m;
@@ -45,7 +44,7 @@ pub async fn show(page: VisitRequest) -> Response {
     if entries.is_empty() {
         return render(&page, Vec::new, || html! {});
     }
-    let context = page.console.last_officer.complete(entries, &page.console.client);
+    let context = page.console.user.complete(entries, &page.console.client);
     let request = match page.reader.write(|| query(entries, &context)) {
         Ok(Query::Number(key)) => return open_record(PersonRequest { page, context, key }).await,
         Ok(Query::Name(request)) => *request,
@@ -158,7 +157,7 @@ fn render(
     found: impl FnOnce() -> Markup,
 ) -> Response {
     let VisitRequest { console, reader, key, visit } = page;
-    let context = console.last_officer.complete(visit.typed(), &console.client);
+    let context = console.user.complete(visit.typed(), &console.client);
     console.page(reader, Some(TAB), || {
         // The errors no longer apply once the user has changed the form.
         let mistakes = if visit.edited.is_some() { Vec::new() } else { mistakes() };
@@ -169,7 +168,7 @@ fn render(
             form.card method="post" action=(TAB.path) {
                 (visits::origin(key))
                 div.columns {
-                @for (legend, fields) in &groups {
+                @for (legend, fields) in groups.iter().filter(|(legend, _)| *legend != m::SEARCH_BY_NAME || context.may(Operation::Find)) {
                     fieldset {
                         legend { (tr(*legend)) }
                         @for it in fields { (field::shown(it, 0, visit.typed().get(&it.name), &mistakes)) }
@@ -179,7 +178,6 @@ fn render(
                 (context.fields(false, &mistakes))
                 p.actions { button { (tr(m::SEARCH_SUBMIT)) } a.button.second href=(super::CHECK) { (tr(m::CHECK_TITLE)) } }
             }
-            div.card { (buttons::all(&context)) }
         };
         Content::new(tr(m::SEARCH_TITLE), body)
     })

@@ -21,7 +21,7 @@ use dancu_ui::language::spelling::english;
 use dancu_ui::language::{Language, within};
 use tower::ServiceExt as _;
 
-use super::context::{Context, LastOfficer};
+use super::context::{Context, User};
 use super::people::{Named, People};
 use super::permitted::Record;
 use super::record::{self, GROUPS};
@@ -65,7 +65,7 @@ impl Desk {
             Line::parse_from([&["console", "-e", &endpoint, "--timeout", "0.1"], options].concat());
         let client = connect.client().unwrap();
         let watch = Watch::start(&connect, &client, false);
-        let console = Arc::new(Console::new(address, client, watch, String::new()));
+        let console = Arc::new(Console::new(client, watch, String::new()));
         Self { pages: super::routes().with_state(console.clone()), console, _node: node }
     }
 
@@ -90,7 +90,7 @@ impl Desk {
 }
 
 fn whole(answer: ReadPersonResponse) -> Record {
-    Record { answer, withheld: Vec::new() }
+    Record { answer, ..Record::default() }
 }
 
 /// The key in the URL of a visit.
@@ -167,10 +167,10 @@ async fn officer_of_the_certificate_is_shown_and_no_form_replaces_it() {
     let authority = Authority::init(folder.path(), TrustDomain::Clients, 2).unwrap();
     let issued = authority.issue(&holder, &[], 1).unwrap();
     let desk = Desk::with_options(&["--tls", issued.to_str().unwrap()]);
-    let Console { client, last_officer, roles, .. } = &*desk.console;
+    let Console { client, user, roles, .. } = &*desk.console;
     assert!(roles.agency && client.options().certificates.agency_id() == Some("G01"));
     for form in [".officer=Mai&.case=HS-7", ".officer=&.case=HS-7", ".case=HS-7"] {
-        let context = last_officer.context(&FormData::read(form.as_bytes()), client);
+        let context = user.context(&FormData::read(form.as_bytes()), client);
         let sent = context.client(client).context();
         assert_eq!((sent.officer_id.as_str(), sent.case_id.as_str()), ("123-456", "HS-7"), "{form}");
         assert!(context.officer_error().is_none(), "{form}");
@@ -183,7 +183,7 @@ async fn officer_of_the_certificate_is_shown_and_no_form_replaces_it() {
 
 #[tokio::test]
 async fn last_valid_officer_is_used_even_on_an_earlier_page() {
-    let (last, client) = (LastOfficer::default(), client());
+    let (last, client) = (User::default(), client());
     let mut earlier = FormData::read(b"name=Lan&.officer=Hoa");
     last.take_from(&mut earlier);
     last.context(&FormData::read(b".officer=Mai"), &client);
@@ -312,6 +312,7 @@ async fn household_moves_as_a_whole() {
     let page = within(Language::Vi, || record::household(&context(), "uid=7", &found)).into_string();
     assert!(english(&page.replace("HK1", "")).is_empty(), "{page}");
     assert!(page.contains("value=\"uid=8\">Hai</button>") && page.contains("vợ hoặc chồng"), "{page}");
+    assert!(page.contains("Không liệt kê những thành viên"), "{page}");
     // The button submits the move form with all members filled in.
     let (_, form) = page.split_once("/register/event/move").unwrap();
     let ids: Vec<&str> = form.split("name=\"id\" value=\"").skip(1).map(|rest| &rest[..5]).collect();

@@ -5,8 +5,8 @@ use std::cmp::Ordering;
 
 use dancu_messages::api;
 use dancu_proto::registry::{
-    Doubt, EndCause, ErrorReason, Fact, FactEnd, FactKind, Gender, MaritalStatus, Marriage, PartialDate,
-    Person, PersonField, RelatedPerson, RelationKind, WriteKind,
+    Doubt, EndCause, ErrorReason, Fact, FactEnd, FactKind, Gender, HouseholdRole, MaritalStatus, Marriage,
+    PartialDate, Person, PersonField, RelatedPerson, RelationKind, WriteKind,
 };
 
 use crate::command::rules::act::{self, Act, Likeness};
@@ -151,6 +151,7 @@ fn check_couple<V: View>(people: &mut Drafts<'_, V>, sides: &[Side], on: &Partia
             people.doubts.push((Doubt::CitizenUnregistered, "marriage.unregistered"));
         }
     }
+    warn_if_spouse_of_head(people, sides);
     // A stated status tells of a marriage whose dates are unknown.
     let has_unknown_past = |side: &Side| {
         people.get(side.uid).marital_status() == MaritalStatus::DivorcedOrWidowed
@@ -164,6 +165,24 @@ fn check_couple<V: View>(people: &mut Drafts<'_, V>, sides: &[Side], on: &Partia
             .push((Doubt::EndedMarriage, if sides.len() == 1 { "marriage.unregistered" } else { ON }));
     }
     Ok(())
+}
+
+/// An imported record may show a marriage only by its role in the household.
+fn warn_if_spouse_of_head<V: View>(people: &mut Drafts<'_, V>, sides: &[Side]) {
+    use PersonField as F;
+    let known = |uid| (uid != 0).then(|| people.get(uid)).filter(|it| people.stamp.origin.licence.covers(it));
+    let is_married = |side: &&Side| {
+        let head = known(side.spouse.person_uid).filter(|it| it.household_role() == HouseholdRole::Head);
+        known(side.uid).is_some_and(|it| {
+            (it.household_role(), it.marital_status()) == (HouseholdRole::Spouse, MaritalStatus::Unspecified)
+                && head.is_none_or(|head| head.residence_file_no != it.residence_file_no)
+        })
+    };
+    if let Some(side) = sides.iter().find(is_married)
+        && people.may_warn(&[F::HouseholdRole, F::ResidenceFileNo, F::MaritalStatus])
+    {
+        people.doubts.push((Doubt::MarriedAlready, side.field));
+    }
 }
 
 /// Corrects the date of a marriage, and adds a new document to the sources. A less precise form of the stored date changes nothing.

@@ -104,7 +104,7 @@ fn is_unusual(doubt: Doubt) -> bool {
     matches!(doubt, AdopterAge | FormerUnit | HeadLeaves | HouseholdAddress | OtherFather | TemporaryTerm)
         || matches!(doubt, Doubt::MarriedAlready | Doubt::EarlierMarriage | Doubt::MarriageRecorded)
         || matches!(doubt, Doubt::MotherReplaced | Doubt::FatherReplaced | Doubt::AdoptersNotMarried)
-        || matches!(doubt, Doubt::LeavesHousehold | Doubt::NoHead)
+        || matches!(doubt, Doubt::LeavesHousehold | Doubt::NoHead | Doubt::NumberUsed)
         || matches!(
             doubt,
             Doubt::EarlierFact

@@ -3,6 +3,7 @@
 pub(super) mod act;
 pub(super) mod age;
 pub(super) mod aliases;
+pub(super) mod book;
 pub(super) mod certificate;
 pub(super) mod checks;
 pub(super) mod chronology;

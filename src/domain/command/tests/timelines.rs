@@ -342,7 +342,7 @@ fn change_of_a_date_cannot_silently_rewrite_the_past() {
 
 #[test]
 fn outdated_list_cannot_silently_undo_a_decision() {
-    let with_document = |write| documented(write, "5/2020");
+    let with_document = |write| documented(write, "5/2020/QĐ-UBND");
     for (write, kind, divorce) in [
         (dies(1, "2020"), FactKind::Death, false),
         (settles(1, "Số 2", "2020"), PermanentResidence, false),

@@ -9,7 +9,7 @@ use dancu_proto::registry::{ChangeRequestKind, ErrorReason, Event, Person, Write
 use super::{requests, trail};
 use crate::command::events::{adoption, birth, correction, death, divorce, marriage, nationality, residence};
 use crate::command::records::{create, credential, eid, merge, numbers, protection, replace, status};
-use crate::command::rules::{finish, parties};
+use crate::command::rules::{book, finish, parties};
 use crate::command::transaction::context::{Applied, WriteContext};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::veiled::Veiled;
@@ -67,7 +67,11 @@ fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> 
     }
     parties::check_own_act(&people, &strangers)?;
     let source = view.has_met_protection().then(|| people.fact_source());
-    view.settle(finish::finish(people)?, &source.unwrap_or_default()).map_err(Stop::View)
+    let entry = book::enter(&mut people)?;
+    let mut applied =
+        view.settle(finish::finish(people)?, &source.unwrap_or_default()).map_err(Stop::View)?;
+    applied.effects.extend(entry);
+    Ok(applied)
 }
 
 /// Decides on adding a person for an unrestricted writer, like a `CreatePerson` that accepts existing people.

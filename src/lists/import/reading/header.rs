@@ -184,11 +184,8 @@ pub fn find(first: &FirstRows, known: impl Fn(&[Title]) -> usize) -> Option<Head
             whole.lines = meaning::items(own.unwrap_or_default()).into_iter().map(line).collect();
         }
         let score = known(&titles);
-        // Values such as "Thường trú" and "CCCD" read like headers, and headers are shown unmasked.
-        let is_id =
-            |cell: &String| shapes::is_certain_id(bare(cell)) || shapes::is_id_without_zeros(bare(cell));
         if score > best.as_ref().map_or(0, |best| best.known)
-            && !texts[begin..end].iter().flatten().any(is_id)
+            && !texts[begin..end].iter().any(|row| is_data(row))
         {
             let above = rows[..end].iter().map(|(_, row)| row.clone()).collect();
             let lines = rows[begin].0..=rows[end - 1].0;
@@ -198,6 +195,14 @@ pub fn find(first: &FirstRows, known: impl Fn(&[Title]) -> usize) -> Option<Head
         begin = end;
     }
     best
+}
+
+/// Whether a row holds a person's data. Values such as "Thường trú" and "CCCD" read like headers, and headers are shown unmasked.
+fn is_data(row: &[String]) -> bool {
+    let is_id = |cell: &String| shapes::is_certain_id(bare(cell)) || shapes::is_id_without_zeros(bare(cell));
+    // A payroll's headers "Lương cơ bản" and "01/2026" look like a person.
+    let is_key = |cell: &String| !shapes::is_full_name(cell) && Meaning::of_cell(cell).is_name();
+    row.iter().any(is_id) || (shapes::is_person(row) && !row.iter().any(is_key))
 }
 
 /// The header of a table in which no header is recognized: the row above the first personal id, if it has only words.
@@ -348,5 +353,7 @@ mod tests {
             assert_eq!(found(text), Some((lines, titles.to_owned())), "{text}");
         }
         assert_eq!(found("1,2\n3,4\n"), None);
+        assert_eq!(found("Trần Văn An,17/05/1950,Nam,CCCD,Thường trú\n"), None);
+        assert!(found("Họ tên,Lương cơ bản,01/2026\n").is_some());
     }
 }

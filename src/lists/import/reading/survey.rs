@@ -13,7 +13,7 @@ use super::header::{self, Header, Title};
 use super::table::Body;
 use crate::import::recognition::form::RowKind;
 use crate::import::recognition::strays::InRows;
-use crate::import::recognition::{deaths, shapes};
+use crate::import::recognition::{deaths, doubts, shapes};
 
 /// Values are kept of this many columns, from the left. Later columns are not recognized.
 pub const SAMPLED_COLUMNS: usize = 512;
@@ -104,6 +104,8 @@ pub struct Column {
     pub rows: Rows,
     /// The rows in which a cell of free text speaks of death. The first column of names also has the rows below a heading that does.
     pub deaths: Rows,
+    /// Whether a heading of the list may say that its people have left.
+    pub is_below_leavers: bool,
     /// Each line of its cells on its own, if its header lists several things.
     pub lines: Vec<Column>,
     /// Its first values, each with the index of its row.
@@ -117,8 +119,11 @@ impl Survey {
     /// When they cannot be read.
     pub fn of(body: &mut Body, header: &Header, with_lines: bool) -> Result<Self, Failure> {
         let width = header.above.iter().map(Vec::len).fold(header.titles.len(), usize::max);
-        let mut survey =
-            Self { columns: vec![Column::default(); header.titles.len()], width, ..Self::default() };
+        let empty = Column {
+            is_below_leavers: header.headings().any(doubts::speaks_of_leaving),
+            ..Column::default()
+        };
+        let mut survey = Self { columns: vec![empty; header.titles.len()], width, ..Self::default() };
         let in_rows = InRows::new(header);
         let Header { roles, .. } = header;
         let first = roles.names.iter().chain(&roles.keys).next().copied().unwrap_or(0);

@@ -1,19 +1,20 @@
 //! Assigns the columns of addresses. An address is in one column, or has a column for each of its parts.
 
+use super::field::{Field, Line, Place};
 use super::meaning::words;
-use super::vocabulary::{Kind, Part, TEMPORARY};
+use super::vocabulary::{Kind, Part};
 use super::{Column, open, shapes};
 use crate::m;
 
 /// The field of an address whose header does not say which one it is.
-pub const USUAL: &str = "permanent_residence";
+pub const USUAL: Place = Place::Permanent;
 
 /// The fields for the parts of an address below its commune.
-const LOCAL_FIELDS: [&str; 3] = ["detail", "street", "hamlet"];
+const LOCAL_FIELDS: [Line; 3] = [Line::Detail, Line::Street, Line::Hamlet];
 
 /// The columns of one address, each with its part.
 struct Address {
-    place: Option<&'static str>,
+    place: Option<Place>,
     parts: Vec<(Part, usize)>,
 }
 
@@ -26,9 +27,9 @@ impl Address {
 
 /// Assigns all addresses. One whose header specifies the field takes precedence over a bare "Địa chỉ".
 pub fn assign(columns: &mut [Column<'_>]) {
-    let has_current = columns.iter().any(|it| it.is_open() && it.meaning.place == Some("current_residence"));
-    for column in columns.iter_mut().filter(|it| it.is_open() && it.meaning.place == Some(TEMPORARY)) {
-        column.meaning.place = Some("current_residence");
+    let has_current = columns.iter().any(|it| it.is_open() && it.meaning.place == Some(Place::Current));
+    for column in columns.iter_mut().filter(|it| it.is_open() && it.meaning.place == Some(Place::Temporary)) {
+        column.meaning.place = Some(Place::Current);
         if has_current {
             column.leave(m::ACCOUNT_NEVER_COMPARED);
         }
@@ -56,10 +57,10 @@ pub fn assign(columns: &mut [Column<'_>]) {
         }
     }
     for at in open(columns, |kind| kind == Kind::Address) {
-        let field = format!("{}.unit_code", columns[at].meaning.place.unwrap_or(USUAL));
+        let field = Field::Address(columns[at].meaning.place.unwrap_or(USUAL), Line::UnitCode);
         match columns[at].meaning.part {
             _ if !is_code(&columns[at]) => {}
-            Some(Part::Commune) if !columns.iter().any(|other| other.has(&field)) => columns[at].take(&field),
+            Some(Part::Commune) if !columns.iter().any(|other| other.has(field)) => columns[at].take(field),
             _ => columns[at].leave(m::LAYOUT_COLUMN_UNIT_CODE),
         }
     }
@@ -74,14 +75,14 @@ pub fn assign(columns: &mut [Column<'_>]) {
 }
 
 /// Assigns the columns of an address, if they tell its unit.
-fn take(columns: &mut [Column<'_>], address: &Address, place: &str) -> bool {
-    let code = format!("{place}.unit_code");
+fn take(columns: &mut [Column<'_>], address: &Address, place: Place) -> bool {
+    let code = Field::Address(place, Line::UnitCode);
     let has = |wanted: Part| address.parts.iter().any(|(part, _)| *part == wanted);
     let is_located = |(part, at): &(Part, usize)| {
         matches!(part, Part::Detail | Part::Province) && has_province(&columns[*at])
     };
     let is_named = address.parts.iter().any(is_located);
-    let coded = columns.iter().position(|column| column.has(&code));
+    let coded = columns.iter().position(|column| column.has(code));
     let why = match coded {
         // A bare "Tỉnh" may be the province of anything.
         _ if address.place.is_none() && !has(Part::Detail) && !has(Part::Commune) => {
@@ -100,11 +101,11 @@ fn take(columns: &mut [Column<'_>], address: &Address, place: &str) -> bool {
     for (part, at) in &address.parts {
         let part = match address.local().position(|(_, own)| own == at) {
             Some(position) if has_repeats => LOCAL_FIELDS[position],
-            _ => ["detail", "hamlet", "commune", "district", "province"][*part as usize],
+            _ => [Line::Detail, Line::Hamlet, Line::Commune, Line::District, Line::Province][*part as usize],
         };
         match why {
             Some(why) => columns[*at].leave(why),
-            None => columns[*at].take(&format!("{place}.{part}")),
+            None => columns[*at].take(Field::Address(place, part)),
         }
     }
     why.is_none()

@@ -10,12 +10,12 @@
 //! An answer refers to a column and not to a person's number, because the numbers depend on which columns a file fills.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
+use super::field::{Entry, Field, Line, Place};
 use super::people::Person;
 use super::vocabulary::Kind;
 use super::{Column, fields};
-use crate::import::columns::{Detailed, FieldPath, ID_NUMBER};
-use crate::import::values::{FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN};
 use crate::m;
 
 /// The user's answer for each column header. A text that is no answer dismisses the column.
@@ -27,21 +27,63 @@ pub const IGNORED: &str = "ignored";
 /// The answer that accepts the inferred meaning of a column.
 pub const CONFIRMED: &str = "confirmed";
 
-/// The fields that an answer can assign to a column.
-pub fn fields_of_titles() -> impl Iterator<Item = &'static str> {
-    const OWN: &str = "id_number personal_id old_id_numbers birth_name birth_name.family_and_middle birth_name.family birth_name.middle \
-        birth_name.given birth_date gender gender:1=male gender:1=female place_of_origin.detail birth_place.detail \
-        birth_registration_place.detail permanent_residence.detail permanent_residence.unit_code current_residence.detail \
-        relations[0].name relations[1].name relations[2].name";
-    let plain =
-        fields::PLAIN.into_iter().filter(|(kind, _)| *kind != Kind::FileNumber).map(|(_, field)| field);
-    OWN.split(' ').chain([fields::PASSPORT]).chain(plain)
+/// What an answer says that a column holds.
+#[derive(Clone, Copy)]
+pub enum Assignment {
+    Field(Field),
+    /// The gender as 0 or 1, where 1 stands for this one.
+    GenderCodes(&'static str),
 }
 
-/// The field that an answer assigns, and the text after its `@`.
-pub fn assignment(answer: &str) -> Option<(&'static str, Option<&str>)> {
+/// The text of the answer.
+impl fmt::Display for Assignment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Field(field) => write!(f, "{field}"),
+            Self::GenderCodes(one) => write!(f, "gender:1={one}"),
+        }
+    }
+}
+
+/// Everything that an answer can assign to a column.
+pub fn assignments() -> impl Iterator<Item = Assignment> {
+    use Field as F;
+    let identity = [
+        F::IdNumber,
+        F::PersonalId,
+        F::OldId,
+        F::Name,
+        F::FamilyAndMiddle,
+        F::Family,
+        F::Middle,
+        F::Given,
+        F::BirthDate,
+        F::Gender,
+    ];
+    let places = [Place::Origin, Place::Birth, Place::Registration, Place::Permanent]
+        .map(|place| F::Address(place, Line::Detail));
+    let others = [
+        F::Address(Place::Permanent, Line::UnitCode),
+        F::Address(Place::Current, Line::Detail),
+        F::Father,
+        F::Mother,
+        F::Spouse,
+        F::Passport,
+    ];
+    let plain =
+        fields::PLAIN.into_iter().filter(|(kind, _)| *kind != Kind::FileNumber).map(|(_, field)| field);
+    let rest = places.into_iter().chain(others).chain(plain).map(Assignment::Field);
+    identity
+        .map(Assignment::Field)
+        .into_iter()
+        .chain(["male", "female"].map(Assignment::GenderCodes))
+        .chain(rest)
+}
+
+/// What an answer assigns, and the text after its `@`.
+pub fn assignment(answer: &str) -> Option<(Assignment, Option<&str>)> {
     let (field, whose) = answer.split_once('@').map_or((answer, None), |(field, whose)| (field, Some(whose)));
-    Some((fields_of_titles().find(|known| *known == field)?, whose))
+    Some((assignments().find(|known| known.to_string() == field)?, whose))
 }
 
 /// Applies the answers. A field that the user gives to a column is taken from the column that had it.
@@ -51,18 +93,20 @@ pub(super) fn apply(columns: &mut [Column<'_>], people: &mut Vec<Person>, correc
         used.map(|column| (column.name.clone(), column.person)).collect();
     for at in 0..columns.len() {
         let Some(answer) = corrections.get(&columns[at].name) else { continue };
-        if let Some((field, whose)) = assignment(answer) {
+        if let Some((assigned, whose)) = assignment(answer) {
             let person = whose.map_or(0, |whose| {
                 *owners.entry(whose.to_owned()).or_insert_with(|| {
                     people.push(Person::default());
                     people.len() - 1
                 })
             });
-            let entry =
-                field.strip_prefix("gender:1=").map_or_else(|| Detailed::of(field), fields::gender_codes);
+            let entry = match assigned {
+                Assignment::Field(field) => Entry::of(field),
+                Assignment::GenderCodes(one) => fields::gender_codes(one),
+            };
             for other in columns
                 .iter_mut()
-                .filter(|it| it.person == person && it.fields().any(|own| overlap(own, &entry.field)))
+                .filter(|it| it.person == person && it.fields().any(|own| overlap(own, entry.field)))
             {
                 other.doubt = other.is_answered.then_some(m::LAYOUT_COLUMN_DUPLICATE);
                 other.leave(m::LAYOUT_COLUMN_REPLACED);
@@ -78,13 +122,9 @@ pub(super) fn apply(columns: &mut [Column<'_>], people: &mut Vec<Person>, correc
 }
 
 /// Whether a column for the field `own` cannot stay beside one for `field`.
-fn overlap(own: &str, field: &str) -> bool {
-    let is_name_part = |one: &str, other: &str| {
-        [FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN].contains(&one)
-            && other.strip_prefix("birth_name.").is_some_and(|part| one.contains(part))
-    };
-    (field != ID_NUMBER && FieldPath::new(own).meets(&FieldPath::new(field)))
-        || is_name_part(own, field)
-        || is_name_part(field, own)
-        || (own == ID_NUMBER && field == "personal_id")
+fn overlap(own: Field, field: Field) -> bool {
+    match own {
+        Field::IdNumber => field == Field::PersonalId,
+        _ => own == field || own.contains(field) || field.contains(own),
+    }
 }

@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use dancu_domain::text;
 use dancu_ui::language::Text;
 
+use super::field::Field;
 use super::meaning::{Meaning, words};
 use super::vocabulary::{Class, Kind};
 use super::{Column, shapes};
@@ -49,7 +50,7 @@ fn is_in_header(title: &Title) -> bool {
 /// The doubt about a column that speaks of a death which is not read.
 pub(super) fn doubt(column: &Column<'_>, all: &[Column<'_>], purpose: Purpose) -> Option<Text> {
     let (values, why) = (column.values, column.why());
-    let dates = || all.iter().filter(|it| it.has(DATE_OF_DEATH));
+    let dates = || all.iter().filter(|it| it.has(Field::Death));
     let is_set_aside =
         [m::LAYOUT_COLUMN_UNIDENTIFIED, m::LAYOUT_COLUMN_OTHER_PERSON].map(Some).contains(&why);
     if is_set_aside && column.stated >= Class::Head && values.deaths.is_empty() {
@@ -62,7 +63,7 @@ pub(super) fn doubt(column: &Column<'_>, all: &[Column<'_>], purpose: Purpose) -
     }
     // The mapping that is drafted for an import also serves later files, in which an empty column may be filled.
     let is_harmless = values.rows.is_empty() && purpose == Purpose::Check;
-    if is_harmless || column.has(DATE_OF_DEATH) || !is_in_header(&column.title) {
+    if is_harmless || column.has(Field::Death) || !is_in_header(&column.title) {
         return None;
     }
     // A place or a cause only describes the death that is read, but a further date or party may be another death.
@@ -72,7 +73,7 @@ pub(super) fn doubt(column: &Column<'_>, all: &[Column<'_>], purpose: Purpose) -
     };
     // Beside "Họ tên người chết", a party such as "Người đi khai tử" is not the one who died.
     let is_dead = |it: &Column<'_>| {
-        it.has("birth_name") && is_in_header(&it.title) && dates().any(|date| date.person == it.person)
+        it.has(Field::Name) && is_in_header(&it.title) && dates().any(|date| date.person == it.person)
     };
     let is_bystander = column.stated == Class::Stranger && is_set_aside && all.iter().any(is_dead);
     if (column.stated <= Class::Unknown || is_bystander)

@@ -1,13 +1,17 @@
 //! Finds the columns about which the user must decide: two columns that could mean the same field, and a column that looks like
 //! personal data but is not understood. A column that only repeats another one raises no doubt, and neither does a running number,
 //! an amount, or a value that the person has in a better column.
+//!
+//! An import stores what it reads, so it also asks about every column that it would read by a header which it understands only in part.
 
 use dancu_domain::text;
 use dancu_ui::language::Text;
 use dancu_ui::time;
 
+use super::field::{Field, Line, Place};
+use super::meaning::{self, Meaning};
 use super::vocabulary::{Class, Kind, Part};
-use super::{Column, addresses, deaths, shapes};
+use super::{Column, addresses, deaths, evidence, shapes};
 use crate::import::open::Purpose;
 use crate::import::values::words;
 use crate::m;
@@ -16,36 +20,95 @@ use crate::m;
 const OLD_YEARS: u32 = 15;
 
 /// Marks the columns that are in doubt. Only the first `sampled` columns can have been recognized.
-pub fn raise(columns: &mut [Column<'_>], sampled: usize, purpose: Purpose) {
+pub(super) fn raise(columns: &mut [Column<'_>], sampled: usize, purpose: Purpose) {
     for at in 0..columns.len() {
         let (column, all) = (&columns[at], &columns[..sampled]);
         if column.doubt.is_none() && !column.is_answered && !column.title.is_result() {
             let used: Vec<&Column<'_>> =
                 all.iter().filter(|it| it.person == column.person && !it.entries().is_empty()).collect();
-            columns[at].doubt = deaths::doubt(column, all, purpose).or_else(|| {
-                let is_filled = column.values.filled > 0;
-                is_filled
-                    .then(|| of_header(column, &used, purpose).or_else(|| of_values(column, &used, all)))?
-            });
+            columns[at].doubt = deaths::doubt(column, all, purpose)
+                .or_else(|| {
+                    let is_filled = column.values.filled > 0;
+                    is_filled.then(|| {
+                        of_header(column, &used, purpose)
+                            .or_else(|| of_values(column, &used, all))
+                            .or_else(|| of_labels(column))
+                    })?
+                })
+                .or_else(|| (purpose != Purpose::Check).then(|| of_import(column, &used))?);
         }
     }
 }
 
-fn lacks(used: &[&Column<'_>], start: &str) -> bool {
-    !used.iter().any(|column| column.fields().any(|field| field.starts_with(start)))
+/// The doubt about permanent residences of which one begins with the label "Tạm trú:".
+fn of_labels(column: &Column<'_>) -> Option<Text> {
+    let mut labels = column.values.samples().filter_map(|text| Some(text.split_once(':')?.0));
+    (is_home(column) && labels.any(is_temporary)).then_some(m::DOUBT_ADDRESS)
+}
+
+fn is_home(column: &Column<'_>) -> bool {
+    column.holds(Field::Address(Place::Permanent, Line::Detail))
+}
+
+/// Whether a text may say that people have left. As with deaths, these words decide no meaning, and cost only a question.
+pub fn speaks_of_leaving(text: &str) -> bool {
+    let spaced = format!(" {} ", meaning::words(text).join(" "));
+    [" xóa ", " xoá ", " chuyển đi ", " chuyen di "].iter().any(|phrase| spaced.contains(phrase))
+}
+
+fn is_temporary(text: &str) -> bool {
+    Meaning::of_cell(text).place == Some(Place::Temporary)
+}
+
+/// The doubt about a column that an import would store, or that may change the meaning of a stored residence.
+fn of_import(column: &Column<'_>, used: &[&Column<'_>]) -> Option<Text> {
+    let header = Meaning::new(&column.title.parts);
+    let says_temporary = || column.values.samples().any(is_temporary);
+    if column.entries().is_empty() {
+        let is_about_residence = column
+            .title
+            .parts
+            .iter()
+            .flat_map(|part| meaning::words(part))
+            .any(|word| word == "trú" || word == "tru");
+        let is_own =
+            column.values.filled > 0 && column.stated < Class::Head && used.iter().any(|it| is_home(it));
+        return (is_own
+            && (says_temporary()
+                || column.values.samples().chain([column.title.own()]).any(speaks_of_leaving)
+                || (is_about_residence && !column.values.mostly(shapes::has_province))))
+        .then_some(m::DOUBT_RESIDENCE);
+    }
+    if header.has_unknown {
+        return Some(m::DOUBT_HEADER);
+    }
+    if header.place == Some(Place::Temporary) {
+        return Some(m::DOUBT_TEMPORARY);
+    }
+    let is_name = column.fields().any(|field| field == Field::Name || field.is_relative());
+    if is_name && column.values.samples().any(|name| evidence::without_honorific(name).is_some()) {
+        return Some(m::DOUBT_HONORIFIC);
+    }
+    let is_bare = || used.iter().all(|it| !is_home(it) || it.meaning.place.is_none());
+    let is_first = used.iter().find(|it| is_home(it)).is_some_and(|first| first.index == column.index);
+    ((is_first && (is_bare() || column.values.is_below_leavers)) || (is_home(column) && says_temporary()))
+        .then_some(m::DOUBT_ADDRESS)
+}
+
+fn lacks(used: &[&Column<'_>], whole: Field) -> bool {
+    !used.iter().any(|column| column.holds(whole))
 }
 
 /// Whether a column is read, and its person lacks a field.
-fn is_without(column: &Column<'_>, all: &[Column<'_>], start: &str) -> bool {
-    let has_field =
-        |it: &Column<'_>| it.person == column.person && it.fields().any(|field| field.starts_with(start));
+fn is_without(column: &Column<'_>, all: &[Column<'_>], whole: Field) -> bool {
+    let has_field = |it: &Column<'_>| it.person == column.person && it.holds(whole);
     !column.entries().is_empty() && !all.iter().any(has_field)
 }
 
 /// The doubt about a column whose header says what it holds. `used` are its person's columns that have a field.
 fn of_header(column: &Column<'_>, used: &[&Column<'_>], purpose: Purpose) -> Option<Text> {
     let (kind, values) = (column.meaning.kind?, column.values);
-    let is_unread = column.fields().all(|field| field.starts_with("relations"));
+    let is_unread = column.fields().all(Field::is_relative);
     if is_unread && values.ids > 0 && purpose == Purpose::Check && column.stated != Class::Organization {
         return Some(m::DOUBT_IDS);
     }
@@ -59,17 +122,17 @@ fn of_header(column: &Column<'_>, used: &[&Column<'_>], purpose: Purpose) -> Opt
     let is_doubt = match kind {
         Kind::Address if why == m::INFERRED_NO_PROVINCE => {
             // "Thường trú" may also have tick marks, and a bare "Địa chỉ" only hamlets.
-            let is_residence = column.meaning.place.is_some_and(|place| place.ends_with("residence"));
+            let is_residence = column.meaning.place.is_some_and(Place::is_residence);
             let is_address = |text: &str| (is_residence && text.contains(' ')) || shapes::has_province(text);
             let part = column.meaning.part;
             (part == Some(Part::Commune) || (part != Some(Part::Hamlet) && values.samples().any(is_address)))
-                && lacks(used, column.meaning.place.unwrap_or(addresses::USUAL))
+                && lacks(used, Field::Address(column.meaning.place.unwrap_or(addresses::USUAL), Line::Detail))
         }
         Kind::Address => is_rival && values.mostly(shapes::has_province),
         Kind::Id | Kind::OldId => is_misfit && !column.meaning.is_doubtful(),
-        Kind::Birth => is_rival || (is_misfit && lacks(used, "birth_date")),
+        Kind::Birth => is_rival || (is_misfit && lacks(used, Field::BirthDate)),
         Kind::Death => is_rival || (is_misfit && values.mostly(shapes::is_day_or_month)),
-        Kind::Gender | Kind::Male | Kind::Female => is_rival || (is_misfit && lacks(used, "gender")),
+        Kind::Gender | Kind::Male | Kind::Female => is_rival || (is_misfit && lacks(used, Field::Gender)),
         // Payrolls have amounts under "BHXH".
         _ if kind.is_number() && !values.mostly(|number| number.len() >= 10) => false,
         _ => kind.is_compared() && (is_rival || (is_misfit && kind.is_name())),
@@ -100,13 +163,12 @@ fn of_values(column: &Column<'_>, used: &[&Column<'_>], all: &[Column<'_>]) -> O
     if values.ids > 0 || has_ids_without_zeros(column) {
         return Some(m::DOUBT_IDS);
     }
-    let has_residence =
-        used.iter().any(|it| it.meaning.place.is_some_and(|place| place.ends_with("residence")));
+    let has_residence = used.iter().any(|it| it.meaning.place.is_some_and(Place::is_residence));
     let is_personal = may_be_birth_date(column, all)
-        || (all.iter().any(|it| is_without(it, all, "birth_name")) && values.mostly(is_proper_name))
+        || (all.iter().any(|it| is_without(it, all, Field::Name)) && values.mostly(is_proper_name))
         || values.mostly(|text| text.len() > 1 && shapes::is_gender(text))
-        || (lacks(used, "ethnicity") && values.mostly(shapes::is_ethnicity))
-        || (lacks(used, "nationalities")
+        || (lacks(used, Field::Ethnicity) && values.mostly(shapes::is_ethnicity))
+        || (lacks(used, Field::Nationality)
             && values.mostly(|text| words::usual_value("country", text) == Some("VN")))
         || (!has_residence && values.mostly(|text| text.contains(',') && shapes::has_province(text)));
     (is_personal && column.stated < Class::Head).then_some(m::DOUBT_PERSONAL)
@@ -130,8 +192,7 @@ fn has_ids_without_zeros(column: &Column<'_>) -> bool {
 /// Whether a column may have the birth date of somebody who lacks one: it has the years of that person's ids, or dates long ago.
 fn may_be_birth_date(column: &Column<'_>, all: &[Column<'_>]) -> bool {
     let is_old = |text: &str| {
-        let is_date = text.split(['/', '-', '.']).count() == 3 && text.len() <= 10;
-        is_date && shapes::year(text).is_some_and(|year| year + OLD_YEARS < time::today().year)
+        shapes::is_date(text) && shapes::year(text).is_some_and(|year| year + OLD_YEARS < time::today().year)
     };
     let is_old = column.values.mostly(is_old);
     all.iter().any(|other| match other.meaning.kind {
@@ -145,7 +206,7 @@ fn may_be_birth_date(column: &Column<'_>, all: &[Column<'_>]) -> bool {
         Some(_) if other.why() == Some(m::LAYOUT_COLUMN_UNIDENTIFIED) => {
             is_old && other.index + 1 == column.index && other.stated < Class::Head
         }
-        Some(_) if is_without(other, all, "birth_date") => {
+        Some(_) if is_without(other, all, Field::BirthDate) => {
             let is_same = |(own, id): &(&str, &str)| {
                 other.meaning.kind.is_some_and(Kind::is_id) && shapes::is_same_year(own, id) == Some(true)
             };

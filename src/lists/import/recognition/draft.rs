@@ -5,27 +5,12 @@ use std::collections::BTreeMap;
 use dancu_ui::language::{localize, tr};
 
 use super::Column;
+use super::field::{Entry, Field, Line};
 use super::vocabulary::Part;
-use crate::import::columns::{Detailed, ID_NUMBER};
 use crate::import::legacy::Legacy;
 use crate::import::reading::marks::Mark;
 use crate::import::values::dates::Order;
 use crate::m;
-
-/// Constants that a generated mapping adds for a field: (field prefix, constant, value).
-const IMPLIED_CONSTANTS: [(&str, &str, &str); 11] = [
-    ("physical_status", "physical_status.kind", "deceased"),
-    ("relations[0]", "relations[0].kind", "father"),
-    ("relations[1]", "relations[1].kind", "mother"),
-    ("relations[2]", "relations[2].kind", "spouse"),
-    ("credentials[0]", "credentials[0].type", "citizen_id_card"),
-    ("credentials[1]", "credentials[1].type", "health_insurance"),
-    ("credentials[2]", "credentials[2].type", "social_insurance"),
-    ("credentials[3]", "credentials[3].type", "tax_code"),
-    ("credentials[4]", "credentials[4].type", "driving_licence"),
-    ("credentials[5]", "credentials[5].type", "passport"),
-    ("extensions[0]", "extensions[0].name", "occupation"),
-];
 
 /// The mapping of one sheet, as lines of TOML.
 #[derive(Clone, PartialEq)]
@@ -42,10 +27,6 @@ pub struct Draft {
 fn quoted(text: &str) -> String {
     // The crate writes a text with line breaks or quotes in a form that is not valid as a key.
     serde_json::Value::from(text).to_string().replace('\u{7F}', "\\u007F")
-}
-
-fn is_date(field: &str) -> bool {
-    field == "birth_date" || field.ends_with("_on") || field.ends_with(".since")
 }
 
 /// Whether the dates of a column have the month first: by its values, or else by a hint in its header.
@@ -65,28 +46,28 @@ fn patterns(month_first: bool, joined: bool) -> String {
 fn has_lost_zeros(column: &Column<'_>) -> bool {
     let lost = |length, zeros| column.values.lost_zeros(length, zeros);
     column.fields().any(|field| match field {
-        "personal_id" => lost(12, 2),
-        "old_id_numbers" => lost(9, 1),
-        ID_NUMBER => lost(12, 2) || lost(9, 1),
-        "phone_numbers" | "credentials[3].number" => lost(10, 1),
-        "credentials[2].number" => lost(10, 2),
-        _ => field.ends_with(".unit_code") && lost(5, 4),
+        Field::PersonalId => lost(12, 2),
+        Field::OldId => lost(9, 1),
+        Field::IdNumber => lost(12, 2) || lost(9, 1),
+        Field::Phone | Field::TaxCode => lost(10, 1),
+        Field::SocialInsurance => lost(10, 2),
+        _ => matches!(field, Field::Address(_, Line::UnitCode)) && lost(5, 4),
     })
 }
 
 /// An entry of a person as TOML, with its own date patterns if it needs any.
-fn entry(entry: &Detailed, person: usize, dates: Option<&str>) -> String {
+fn entry(entry: &Entry, person: usize, dates: Option<&str>) -> String {
     let words: Vec<String> =
         entry.words.iter().map(|(text, value)| format!("{} = {}", quoted(text), quoted(value))).collect();
     let options = [
         (person > 0).then(|| format!(", person = {}", person + 1)),
-        dates.filter(|_| is_date(&entry.field)).map(|dates| format!(", dates = {dates}")),
+        dates.filter(|_| entry.field.is_date()).map(|dates| format!(", dates = {dates}")),
         (!words.is_empty()).then(|| format!(", words = {{ {} }}", words.join(", "))),
         entry.filled.as_ref().map(|value| format!(", filled = {}", quoted(value))),
     ];
     match options.into_iter().flatten().collect::<String>().as_str() {
-        "" => quoted(&entry.field),
-        options => format!("{{ field = {}{options} }}", quoted(&entry.field)),
+        "" => quoted(&entry.field.to_string()),
+        options => format!("{{ field = {}{options} }}", quoted(&entry.field.to_string())),
     }
 }
 
@@ -96,10 +77,10 @@ fn constants(columns: &[Column<'_>]) -> Vec<String> {
     let has_districts =
         columns.iter().any(|it| it.meaning.part == Some(Part::District) && it.values.filled > 0);
     let edition = if has_districts { "v63" } else { "v34" };
-    let editions = fields()
-        .filter_map(|field| Some((format!("{}.unit_edition", field.strip_suffix(".unit_code")?), edition)));
-    let implied = IMPLIED_CONSTANTS.iter().filter(|(part, ..)| fields().any(|field| field.starts_with(part)));
-    let all = editions.chain(implied.map(|(_, constant, value)| ((*constant).to_owned(), *value)));
+    let all = fields().filter_map(|field| match field {
+        Field::Address(place, Line::UnitCode) => Some((format!("{}.unit_edition", place.path()), edition)),
+        _ => field.constant().map(|(path, value)| (path.to_owned(), value)),
+    });
     let all: BTreeMap<String, &str> = all.collect();
     all.into_iter().map(|(constant, value)| format!("{} = {}", quoted(&constant), quoted(value))).collect()
 }
@@ -107,8 +88,8 @@ fn constants(columns: &[Column<'_>]) -> Vec<String> {
 impl Draft {
     /// The mapping for these columns.
     pub fn new(columns: &[Column<'_>]) -> Self {
-        let dated = || columns.iter().filter(|column| column.fields().any(is_date));
-        let month_first = dated().find(|column| column.has("birth_date")).is_some_and(has_month_first);
+        let dated = || columns.iter().filter(|column| column.fields().any(Field::is_date));
+        let month_first = dated().find(|column| column.has(Field::BirthDate)).is_some_and(has_month_first);
         let joined = dated().any(|column| column.values.digits[8] > 0);
         let line = |column: &Column<'_>| {
             let is_undecided = column.values.order().is_none() && !has_month_first(column);

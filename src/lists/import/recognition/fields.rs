@@ -3,39 +3,34 @@
 use dancu_domain::text;
 use dancu_proto::registry::Gender;
 
-use super::deaths::DATE_OF_DEATH;
+use super::field::{Entry, Field};
 use super::meaning::words;
 use super::vocabulary::Kind;
 use super::{Column, open, shapes};
-use crate::import::columns::{Detailed, ID_NUMBER, TOKEN};
-use crate::import::values::{FAMILY_AND_MIDDLE, MIDDLE_AND_GIVEN};
 use crate::m;
 
 /// The kinds that have one column and one field.
-pub const PLAIN: [(Kind, &str); 19] = [
-    (Kind::Death, DATE_OF_DEATH),
-    (Kind::Ethnicity, "ethnicity"),
-    (Kind::Nationality, "nationalities"),
-    (Kind::Household, "residence_file_no"),
-    (Kind::FileNumber, "residence_file_no"),
-    (Kind::HouseholdRole, "household_role"),
-    (Kind::MaritalStatus, "marital_status"),
-    (Kind::BloodType, "blood_type"),
-    (Kind::Phone, "phone_numbers"),
-    (Kind::Email, "email_addresses"),
-    (Kind::IssuedOn, "credentials[0].issued_on"),
-    (Kind::IssuedBy, "credentials[0].issuing_authority"),
-    (Kind::ExpiresOn, "credentials[0].expires_on"),
-    (Kind::HealthInsurance, "credentials[1].number"),
-    (Kind::SocialInsurance, "credentials[2].number"),
-    (Kind::TaxCode, "credentials[3].number"),
-    (Kind::DrivingLicense, "credentials[4].number"),
-    (Kind::Occupation, "extensions[0].value.text"),
-    (Kind::Token, TOKEN),
+pub const PLAIN: [(Kind, Field); 19] = [
+    (Kind::Death, Field::Death),
+    (Kind::Ethnicity, Field::Ethnicity),
+    (Kind::Nationality, Field::Nationality),
+    (Kind::Household, Field::Household),
+    (Kind::FileNumber, Field::Household),
+    (Kind::HouseholdRole, Field::HouseholdRole),
+    (Kind::MaritalStatus, Field::MaritalStatus),
+    (Kind::BloodType, Field::BloodType),
+    (Kind::Phone, Field::Phone),
+    (Kind::Email, Field::Email),
+    (Kind::IssuedOn, Field::IssuedOn),
+    (Kind::IssuedBy, Field::IssuedBy),
+    (Kind::ExpiresOn, Field::ExpiresOn),
+    (Kind::HealthInsurance, Field::HealthInsurance),
+    (Kind::SocialInsurance, Field::SocialInsurance),
+    (Kind::TaxCode, Field::TaxCode),
+    (Kind::DrivingLicense, Field::DrivingLicense),
+    (Kind::Occupation, Field::Occupation),
+    (Kind::Token, Field::Token),
 ];
-
-/// The field of a passport's number.
-pub const PASSPORT: &str = "credentials[5].number";
 
 /// Tick marks in a column that stands for one gender.
 const MARKS: [&str; 7] = ["x", "1", "v", "+", "✓", "*", "true"];
@@ -76,16 +71,16 @@ pub fn name(columns: &mut [Column<'_>]) {
         }
     };
     let is_long = |at: usize| columns[at].values.mostly(|name| name.contains(' '));
-    let fields: &[&str] = match parts[..] {
-        [_] => &["birth_name"],
-        [first, last] if !is_long(first) && is_long(last) => &["birth_name.family", MIDDLE_AND_GIVEN],
+    let fields: &[Field] = match parts[..] {
+        [_] => &[Field::Name],
+        [first, last] if !is_long(first) && is_long(last) => &[Field::Family, Field::MiddleAndGiven],
         [first, _] if !is_long(first) && columns[first].meaning.is(Kind::Family) => {
-            &["birth_name.family", "birth_name.given"]
+            &[Field::Family, Field::Given]
         }
-        [_, _] => &[FAMILY_AND_MIDDLE, "birth_name.given"],
-        _ => &["birth_name.family", "birth_name.middle", "birth_name.given"],
+        [_, _] => &[Field::FamilyAndMiddle, Field::Given],
+        _ => &[Field::Family, Field::Middle, Field::Given],
     };
-    parts.into_iter().zip(fields).for_each(|(at, field)| columns[at].take(field));
+    parts.into_iter().zip(fields).for_each(|(at, field)| columns[at].take(*field));
 }
 
 /// Assigns the birth date: the most precise column, or a year with the day and the month beside it.
@@ -126,10 +121,9 @@ pub fn birth_date(columns: &mut [Column<'_>]) {
         [one, other] => (Some(one), Some(other)),
         [one] if columns[one].values.mostly(|text| text.parse::<u8>().is_err()) => (Some(one), None),
         [one] if is_month(one) && is_birth(one) => (None, Some(one)),
-        _ => return columns[year].take("birth_date"),
+        _ => return columns[year].take(Field::BirthDate),
     };
-    for (at, field) in [(day, "birth_date.day"), (month, "birth_date.month"), (Some(year), "birth_date.year")]
-    {
+    for (at, field) in [(day, Field::BirthDay), (month, Field::BirthMonth), (Some(year), Field::BirthYear)] {
         if let Some(at) = at {
             columns[at].take(field);
         }
@@ -157,9 +151,9 @@ pub fn id_numbers(columns: &mut [Column<'_>]) {
         let count = |lengths: &[usize]| lengths.iter().map(|length| values.digits[*length]).sum::<u64>();
         let (new, old) = (count(&[10, 11, 12]), count(&[8, 9]));
         let (field, foreign) = match meaning.kind {
-            Some(Kind::OldId) => ("old_id_numbers", new + values.passports),
-            Some(Kind::Passport) => (PASSPORT, new + old),
-            _ => ("personal_id", old + values.passports),
+            Some(Kind::OldId) => (Field::OldId, new + values.passports),
+            Some(Kind::Passport) => (Field::Passport, new + old),
+            _ => (Field::PersonalId, old + values.passports),
         };
         let is_shared = foreign > 0 || columns.iter().any(|other| other.has(field));
         let is_vague = meaning.is(Kind::SomeId) || meaning.is_doubtful();
@@ -168,7 +162,7 @@ pub fn id_numbers(columns: &mut [Column<'_>]) {
         if is_unproven || (!fits(&columns[at]) && (is_vague || (is_shared && has_number))) {
             columns[at].leave(m::LAYOUT_COLUMN_VALUES_DO_NOT_FIT);
         } else {
-            columns[at].take(if is_shared { ID_NUMBER } else { field });
+            columns[at].take(if is_shared { Field::IdNumber } else { field });
             has_number = true;
         }
     }
@@ -178,13 +172,13 @@ fn opposite(gender: &str) -> &'static str {
     if gender == "male" { "female" } else { "male" }
 }
 
-fn with_words<'w>(words: impl IntoIterator<Item = (&'w str, &'w str)>) -> Detailed {
+fn with_words<'w>(words: impl IntoIterator<Item = (&'w str, &'w str)>) -> Entry {
     let words = words.into_iter().map(|(text, value)| (text.to_owned(), value.to_owned())).collect();
-    Detailed { words, ..Detailed::of("gender") }
+    Entry { words, ..Entry::of(Field::Gender) }
 }
 
 /// The entry of a column of tick marks. If the other gender has no column, a row without a mark has the other gender.
-fn marked(gender: &'static str, is_alone: bool) -> Detailed {
+fn marked(gender: &'static str, is_alone: bool) -> Entry {
     let unmarked = if is_alone { opposite(gender) } else { "" };
     let word = if gender == "male" { "nam" } else { "nữ" };
     let marks = MARKS.into_iter().chain([word]).map(|mark| (mark, gender));
@@ -205,7 +199,7 @@ fn legend(title: &str) -> Vec<(String, &'static str)> {
 }
 
 /// The entry of a column of genders; `None` if its values cannot be interpreted.
-fn gender_entry(columns: &[Column<'_>], column: &Column<'_>) -> Option<Detailed> {
+fn gender_entry(columns: &[Column<'_>], column: &Column<'_>) -> Option<Entry> {
     match &legend(&column.title.parts.join(" "))[..] {
         [(one, this), (other, that)] => {
             return Some(with_words([(one.as_str(), *this), (other.as_str(), *that)]));
@@ -215,17 +209,17 @@ fn gender_entry(columns: &[Column<'_>], column: &Column<'_>) -> Option<Detailed>
     }
     let has = |code: &str| column.values.samples().any(|text| text == code);
     if !has("0") || has("2") || !column.values.mostly(|text| matches!(text, "0" | "1")) {
-        return column.values.samples().any(shapes::is_gender).then(|| Detailed::of("gender"));
+        return column.values.samples().any(shapes::is_gender).then(|| Entry::of(Field::Gender));
     }
     // Programs disagree on the meaning of 0 and 1, but a personal id encodes the gender.
-    let ids = columns.iter().find(|other| other.has("personal_id") || other.has(ID_NUMBER))?;
+    let ids = columns.iter().find(|other| other.has(Field::PersonalId) || other.has(Field::IdNumber))?;
     let one_is_male =
         |id: &str, code: &str| Some((shapes::personal_id(id)?.gender() == Gender::Male) == (code == "1"));
     Some(gender_codes(if ids.values.agree(column.values, one_is_male)? { "male" } else { "female" }))
 }
 
 /// The entry of a column in which 1 stands for this gender, and 0 for the other one.
-pub fn gender_codes(one: &str) -> Detailed {
+pub fn gender_codes(one: &str) -> Entry {
     with_words([("1", one), ("0", opposite(one))])
 }
 
@@ -245,17 +239,17 @@ pub fn gender(columns: &mut [Column<'_>]) {
             None => columns[at].leave(m::LAYOUT_COLUMN_UNKNOWN_CODES),
         }
     }
-    let has_gender = columns.iter().any(|column| column.has("gender"));
-    let has_birth = columns.iter().any(|column| column.fields().any(|field| field.starts_with("birth_date")));
+    let has_gender = columns.iter().any(|column| column.has(Field::Gender));
+    let has_birth = columns.iter().any(|column| column.holds(Field::BirthDate));
     for (kind, other, gender) in [(Kind::Male, Kind::Female, "male"), (Kind::Female, Kind::Male, "female")] {
         let Some(&at) = open(columns, |own| own == kind).first() else { continue };
         let is_alone =
-            !columns.iter().any(|column| column.meaning.is(other) && !column.has("birth_date.year"));
+            !columns.iter().any(|column| column.meaning.is(other) && !column.has(Field::BirthYear));
         let mut entries = Vec::new();
         if columns[at].values.mostly(|text| shapes::year(text).is_some()) {
             // `filled` also allows both columns to set the birth date.
-            entries.extend((!has_birth && !has_gender).then(|| Detailed::of("birth_date")));
-            entries.push(Detailed { filled: Some(gender.to_owned()), ..Detailed::of("gender") });
+            entries.extend((!has_birth && !has_gender).then(|| Entry::of(Field::BirthDate)));
+            entries.push(Entry { filled: Some(gender.to_owned()), ..Entry::of(Field::Gender) });
         } else if columns[at].values.mostly(is_mark) {
             entries.push(marked(gender, is_alone));
         } else {
@@ -285,6 +279,7 @@ pub fn plain(columns: &mut [Column<'_>]) {
                 (8..=20).contains(&text.len())
                     && text.contains(|c: char| c.is_ascii_digit())
                     && !is_amount(text)
+                    && !shapes::is_date(text)
             };
             let why = match kind {
                 // Payrolls have amounts under "BHXH".
@@ -299,7 +294,7 @@ pub fn plain(columns: &mut [Column<'_>]) {
                 }
                 _ if columns.iter().any(|other| other.has(field)) => m::LAYOUT_COLUMN_DUPLICATE,
                 Kind::FileNumber if !has_roles => m::LAYOUT_COLUMN_UNKNOWN,
-                Kind::HouseholdRole if !columns.iter().any(|it| it.has("residence_file_no")) => {
+                Kind::HouseholdRole if !columns.iter().any(|it| it.has(Field::Household)) => {
                     m::INFERRED_NO_HOUSEHOLD
                 }
                 Kind::IssuedOn | Kind::IssuedBy | Kind::ExpiresOn if !is_of_card(columns, at) => {
@@ -322,7 +317,7 @@ fn is_of_card(columns: &[Column<'_>], at: usize) -> bool {
     let before = columns[..at].iter().rev().find(|column| column.meaning.kind.is_some_and(Kind::is_number));
     match (mentioned, before) {
         (Some(kind), _) => is_card(kind),
-        (None, Some(before)) => before.has("personal_id") || before.has(ID_NUMBER),
+        (None, Some(before)) => before.has(Field::PersonalId) || before.has(Field::IdNumber),
         (None, None) => true,
     }
 }

@@ -3,6 +3,7 @@
 use dancu_domain::text;
 use unicode_normalization::UnicodeNormalization;
 
+use super::field::Place;
 use super::vocabulary::{self, Class, Kind, Part, Term};
 use crate::import::legacy::Legacy;
 use crate::import::reading::header::Title;
@@ -28,7 +29,7 @@ pub struct Meaning {
     pub mentioned: Vec<Kind>,
     pub owner: Owner,
     /// The address field, if the header specifies one.
-    pub place: Option<&'static str>,
+    pub place: Option<Place>,
     /// The part of an address, if the header specifies exactly one.
     pub part: Option<Part>,
     /// The legacy encoding in which the header is written.
@@ -37,6 +38,8 @@ pub struct Meaning {
     pub is_former: bool,
     /// Whether the header says that the column holds something else than a field of a person, such as an amount or a note.
     pub is_vetoed: bool,
+    /// Whether the header, its hints or its groups have an unknown word.
+    pub has_unknown: bool,
 }
 
 /// The terms of one cell of a header.
@@ -44,6 +47,8 @@ pub struct Meaning {
 struct Phrase {
     terms: Vec<Term>,
     unknown: Vec<String>,
+    /// Whether an unknown word was passed over, as in a hint.
+    has_skipped: bool,
     legacy: Option<Legacy>,
 }
 
@@ -101,6 +106,7 @@ impl Phrase {
     fn with_hints(text: &str) -> Self {
         let (main, hints) = without_hints(text);
         let (mut main, hints) = (Self::of_words(&main), Self::of_words(&hints));
+        main.has_skipped |= hints.has_skipped || !hints.unknown.is_empty();
         if hints.unknown.is_empty() {
             let has_kind = main.kinds().next().is_some();
             let counts = |term: &Term| match term {
@@ -120,7 +126,7 @@ impl Phrase {
         for term in vocabulary::terms(&words) {
             match term {
                 Ok(term @ (Term::Party(..) | Term::Place(_) | Term::Former)) => phrase.terms.push(term),
-                _ if phrase.terms.contains(&Term::Source) => {}
+                _ if phrase.terms.contains(&Term::Source) => phrase.has_skipped |= term.is_err(),
                 // Unknown words before it say what the column holds, so they cannot be told from those for the person.
                 Ok(Term::Someone) if !phrase.unknown.is_empty() => {}
                 Ok(term) => phrase.terms.push(term),
@@ -239,6 +245,7 @@ impl Meaning {
             legacy: own.legacy,
             is_former: has(Term::Former),
             is_vetoed,
+            has_unknown: phrases.iter().any(|phrase| phrase.has_skipped || !phrase.unknown.is_empty()),
         }
     }
 

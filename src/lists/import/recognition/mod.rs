@@ -9,6 +9,7 @@
 //! | `vocabulary` | lists the words of headers |
 //! | `meaning` | derives the kind and the owner of a column from its header |
 //! | `shapes` | recognizes values |
+//! | `field` | names the fields that a column can have |
 //! | `people` | divides the columns among the people of a row |
 //! | `fields`, `addresses` | assign the columns of one person to fields |
 //! | `corrections` | applies the user's answers |
@@ -22,9 +23,10 @@
 mod addresses;
 pub mod corrections;
 pub mod deaths;
-mod doubts;
+pub mod doubts;
 pub mod draft;
 pub mod evidence;
+mod field;
 mod fields;
 pub mod form;
 pub mod meaning;
@@ -36,10 +38,10 @@ pub mod vocabulary;
 use dancu_ui::language::Text;
 
 pub use self::corrections::Corrections;
+use self::field::{Entry, Field};
 use self::meaning::{Meaning, Owner};
 pub use self::people::exclude_each_other;
 use self::vocabulary::{Class, Kind};
-use super::columns::{Detailed, ID_NUMBER, TOKEN};
 use super::open::Purpose;
 use super::reading::header::Title;
 use super::reading::survey::{self, Slot};
@@ -63,7 +65,7 @@ pub struct Column<'a> {
     /// Whether the user has decided about it.
     is_answered: bool,
     /// Its entries in the mapping, or why it has none; `None` while this is undecided.
-    choice: Option<Result<Vec<Detailed>, Text>>,
+    choice: Option<Result<Vec<Entry>, Text>>,
     /// Why the user must decide about it.
     pub doubt: Option<Text>,
 }
@@ -73,27 +75,32 @@ impl Column<'_> {
         self.choice.is_none()
     }
 
-    fn take(&mut self, field: &str) {
-        self.choice = Some(Ok(vec![Detailed::of(field)]));
+    fn take(&mut self, field: Field) {
+        self.choice = Some(Ok(vec![Entry::of(field)]));
     }
 
     fn leave(&mut self, why: Text) {
         self.choice = Some(Err(why));
     }
 
-    fn entries(&self) -> &[Detailed] {
+    fn entries(&self) -> &[Entry] {
         match &self.choice {
             Some(Ok(entries)) => entries,
             _ => &[],
         }
     }
 
-    fn fields(&self) -> impl Iterator<Item = &str> {
-        self.entries().iter().map(|entry| entry.field.as_str())
+    fn fields(&self) -> impl Iterator<Item = Field> {
+        self.entries().iter().map(|entry| entry.field)
     }
 
-    fn has(&self, field: &str) -> bool {
+    fn has(&self, field: Field) -> bool {
         self.fields().any(|own| own == field)
+    }
+
+    /// Whether it has this field, or a part of it.
+    fn holds(&self, whole: Field) -> bool {
+        self.fields().any(|own| own.whole() == whole)
     }
 
     /// Why the column has no field.
@@ -253,18 +260,18 @@ fn set_aside(columns: &mut [Column<'_>]) {
 
 /// Whether these columns describe people, and not the entries of a catalog or the parts of a report.
 pub fn hold_people(columns: &[Column<'_>]) -> bool {
-    let has = |start: &str| columns.iter().any(|it| it.fields().any(|field| field.starts_with(start)));
+    let has = |whole| columns.iter().any(|it| it.holds(whole));
     columns.iter().any(|column| {
         column.fields().any(|field| match field {
-            TOKEN => true,
-            "personal_id" | "old_id_numbers" | ID_NUMBER => column.values.samples().any(shapes::is_id_number),
-            _ if field.starts_with("birth_name") => {
-                has("birth_date")
-                    || has("gender")
-                    || has("personal_id")
+            Field::Token => true,
+            _ if field.is_id() => column.values.samples().any(shapes::is_id_number),
+            _ if field.whole() == Field::Name => {
+                has(Field::BirthDate)
+                    || has(Field::Gender)
+                    || has(Field::PersonalId)
                     || column.values.mostly(shapes::is_full_name)
             }
-            _ => field.ends_with(".number") && !column.meaning.is(Kind::TaxCode),
+            _ => field.is_document() && !column.meaning.is(Kind::TaxCode),
         })
     })
 }

@@ -6,10 +6,10 @@
 
 use dancu_domain::text;
 
+use super::field::Field;
 use super::meaning::{Meaning, Owner};
 use super::vocabulary::{Class, DECEASED, Kind, RELATIONS};
 use super::{Column, open, shapes};
-use crate::import::columns::{ID_NUMBER, TOKEN};
 use crate::import::open::Purpose;
 use crate::m;
 
@@ -315,8 +315,9 @@ fn separate_ids(columns: &mut [Column<'_>], people: &mut Vec<Person>) {
 pub fn order(columns: &mut [Column<'_>], people: &mut Vec<Person>) {
     let mut order: Vec<usize> = (0..people.len()).collect();
     order.sort_by_key(|at| {
-        let has_key = of(columns, *at)
-            .any(|it| !it.entries().is_empty() && !it.title.is_result() && (is_key(it) || it.has(TOKEN)));
+        let has_key = of(columns, *at).any(|it| {
+            !it.entries().is_empty() && !it.title.is_result() && (is_key(it) || it.has(Field::Token))
+        });
         let Person { owner: Owner { class, .. }, is_detached, .. } = people[*at];
         (
             !has_key,
@@ -335,15 +336,14 @@ pub fn order(columns: &mut [Column<'_>], people: &mut Vec<Person>) {
 
 /// Whether a person's columns can identify a record in any row. A name needs a full birth date, or a birth year and an address.
 fn is_identifiable(columns: &[Column<'_>], person: usize) -> bool {
-    let has = |test: &dyn Fn(&str) -> bool| of(columns, person).flat_map(Column::fields).any(test);
+    let has = |test: &dyn Fn(Field) -> bool| of(columns, person).flat_map(Column::fields).any(test);
     let is_full = |it: &Column<'_>| !it.values.mostly(shapes::is_year) || it.values.has_full_date();
     let has_birthday =
-        of(columns, person).any(|it| it.has("birth_date.day") || (it.has("birth_date") && is_full(it)));
-    let has_address = has(&|field| field.contains("residence.") || field.contains("place"));
-    has(&|field| {
-        ["personal_id", "old_id_numbers", ID_NUMBER, TOKEN].contains(&field) || field.ends_with(".number")
-    }) || (has(&|field| field.starts_with("birth_name"))
-        && (has_birthday || (has_address && has(&|field| field.starts_with("birth_date")))))
+        of(columns, person).any(|it| it.has(Field::BirthDay) || (it.has(Field::BirthDate) && is_full(it)));
+    let has_address = has(&|field| matches!(field, Field::Address(..)));
+    has(&|field| field.is_id() || field.is_document() || field == Field::Token)
+        || (has(&|field| field.whole() == Field::Name)
+            && (has_birthday || (has_address && has(&|field| field.whole() == Field::BirthDate))))
 }
 
 /// Sets aside the further people who are not read: in a check those who cannot be identified, and in an import all of them. The user
@@ -372,7 +372,7 @@ pub fn settle(columns: &mut [Column<'_>], people: &[Person], purpose: Purpose) {
             .find(|(party, _)| *party == person.owner.name && person.is_relative() && is_incidental);
         for at in own {
             let relation = relation.filter(|(_, field)| {
-                columns[at].has("birth_name") && !columns.iter().any(|it| it.has(field))
+                columns[at].has(Field::Name) && !columns.iter().any(|it| it.has(*field))
             });
             let column = &mut columns[at];
             column.person = 0;
@@ -388,7 +388,7 @@ pub fn settle(columns: &mut [Column<'_>], people: &[Person], purpose: Purpose) {
                 column.doubt.get_or_insert(why);
             }
             match relation {
-                Some((_, field)) => column.take(field),
+                Some((_, field)) => column.take(*field),
                 None if column.meaning.kind.is_none()
                     || [m::LAYOUT_COLUMN_EXCLUDED, m::LAYOUT_COLUMN_EMPTY]
                         .map(Some)

@@ -70,6 +70,11 @@ pub fn year(text: &str) -> Option<u32> {
     })
 }
 
+/// Whether a text is a date with separators.
+pub fn is_date(text: &str) -> bool {
+    text.split(['/', '-', '.']).count() == 3 && text.len() <= 10 && year(text).is_some()
+}
+
 /// Whether a text is a year and nothing else.
 pub fn is_year(text: &str) -> bool {
     text.len() == 4 && year(text).is_some()
@@ -111,9 +116,11 @@ pub fn is_gender(text: &str) -> bool {
     words::usual_value("gender", text).is_some()
 }
 
-/// Whether a text names an ethnicity.
+/// Whether a text names an ethnicity. Co is one, but is far more often the word for "yes".
 pub fn is_ethnicity(text: &str) -> bool {
-    text.contains(char::is_alphabetic) && words::ethnicity(text).is_ok()
+    text.contains(char::is_alphabetic)
+        && !text::plain(text).eq("co".chars())
+        && words::ethnicity(text).is_ok()
 }
 
 /// Whether an address names at least its province.

@@ -8,6 +8,8 @@ use std::sync::LazyLock;
 
 use dancu_domain::text;
 
+use super::field::{Field, Place};
+
 /// What a column holds. If a header has words of several kinds, the first kind wins: "Ngày cấp CCCD" is a date of issue.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
@@ -127,7 +129,7 @@ pub enum Part {
 pub enum Term {
     Kind(Kind),
     /// An address field of a person.
-    Place(&'static str),
+    Place(Place),
     Part(Part),
     /// Whose data it is. Synonyms have the same name.
     Party(Class, &'static str),
@@ -144,18 +146,15 @@ pub enum Term {
 }
 
 /// The parties that a record has as relations, with their fields.
-pub const RELATIONS: [(&str, &str); 4] = [
-    ("father", "relations[0].name"),
-    ("mother", "relations[1].name"),
-    ("wife", "relations[2].name"),
-    ("husband", "relations[2].name"),
+pub const RELATIONS: [(&str, Field); 4] = [
+    ("father", Field::Father),
+    ("mother", Field::Mother),
+    ("wife", Field::Spouse),
+    ("husband", Field::Spouse),
 ];
 
 /// The name of the party whom a header calls dead.
 pub const DECEASED: &str = "deceased";
-
-/// The place of a temporary residence, which is read as the current one unless the table has that too.
-pub const TEMPORARY: &str = "temporary_residence";
 
 const KINDS: [(Kind, &str); 34] = [
     (Kind::Token, "token, mã thay thế"),
@@ -202,16 +201,13 @@ const KINDS: [(Kind, &str); 34] = [
     (Kind::DatePart, "ngày, tháng, năm, day, month, year"),
 ];
 
-const PLACES: [(&str, &str); 6] = [
-    (
-        "permanent_residence",
-        "thường trú, hộ khẩu, hktt, đkhktt, đktt, permanent address, permanent residence",
-    ),
-    ("current_residence", "nơi ở, chỗ ở, địa chỉ hiện tại, địa chỉ hiện nay, current address"),
-    (TEMPORARY, "tạm trú"),
-    ("place_of_origin", "quê quán, nguyên quán, place of origin"),
-    ("birth_place", "nơi sinh, place of birth, birthplace"),
-    ("birth_registration_place", "nơi đăng ký khai sinh, nơi khai sinh, nơi cấp giấy khai sinh, đkks"),
+const PLACES: [(Place, &str); 6] = [
+    (Place::Permanent, "thường trú, hộ khẩu, hktt, đkhktt, đktt, permanent address, permanent residence"),
+    (Place::Current, "nơi ở, chỗ ở, địa chỉ hiện tại, địa chỉ hiện nay, current address"),
+    (Place::Temporary, "tạm trú"),
+    (Place::Origin, "quê quán, nguyên quán, place of origin"),
+    (Place::Birth, "nơi sinh, place of birth, birthplace"),
+    (Place::Registration, "nơi đăng ký khai sinh, nơi khai sinh, nơi cấp giấy khai sinh, đkks"),
 ];
 
 const PARTS: [(Part, &str); 5] = [

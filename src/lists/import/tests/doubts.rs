@@ -382,7 +382,10 @@ fn split_address_keeps_every_part() {
         let text = format!("Họ tên|Ngày sinh|CCCD|{titles}\n{AN}|{cells}|Hoàn Kiếm|Hà Nội");
         let home =
             json!({ "/permanent_residence/detail": detail, "/permanent_residence/unit_code": "00070" });
-        check_guessed("list.csv", text.as_bytes(), &[home]);
+        // The first header does not say which address this is, and "SN" is unknown. The user confirms the draft.
+        let (draft, _) = guessed("list.csv", text.as_bytes());
+        assert!(draft.contains("\nundecided = "), "{draft}");
+        check("list.csv", text.as_bytes(), &draft.replace("\nundecided = ", "\n# "), &[home]);
     }
 }
 
@@ -400,4 +403,58 @@ fn declarant_of_a_dated_death_needs_no_answer() {
     };
     assert_eq!(undecided(&layout(&list("Họ tên người chết", "Người đi khai tử"), &[])), "");
     assert_eq!(undecided(&layout(&list("Họ tên", "Người qua đời"), &[])), "Người qua đời");
+}
+
+#[test]
+fn import_asks_about_whatever_it_understands_only_in_part() {
+    for (titles, cells, expected) in [
+        ("Nơi thường trú trước khi chuyển đến", HOME, "Nơi thường trú trước khi chuyển đến"),
+        ("Nơi thường trú (lúc nhập ngũ)", HOME, "Nơi thường trú (lúc nhập ngũ)"),
+        ("Địa chỉ", HOME, "Địa chỉ"),
+        ("Nơi thường trú", &format!("Tạm trú: {HOME}"), "Nơi thường trú"),
+        ("Nơi thường trú|Diện", &format!("{HOME}|Tạm trú"), "Diện"),
+        ("Nơi thường trú|Loại cư trú", &format!("{HOME}|KT3"), "Loại cư trú"),
+        ("Nơi tạm trú", HOME, "Nơi tạm trú"),
+        ("Nơi thường trú|Ghi chú", &format!("{HOME}|Đã chuyển đi"), "Ghi chú"),
+        ("Ngày bắt đầu BHYT", "01/01/2026", ""),
+        ("Họ tên cha", "Ông Trần Văn Ba", "Họ tên cha"),
+        ("Ngày BHYT", "01/01/2026", ""),
+        ("Nơi thường trú|Hợp đồng", &format!("{HOME}|Có"), ""),
+    ] {
+        let (mapping, _) =
+            guessed("list.csv", format!("Họ và tên|Ngày sinh|Số CCCD|{titles}\n{AN}|{cells}").as_bytes());
+        let undecided =
+            mapping.lines().find_map(|line| line.strip_prefix("undecided = [\"")?.strip_suffix("\"]"));
+        assert_eq!(undecided.unwrap_or_default(), expected, "{mapping}");
+        assert!(!mapping.contains("credentials") && !mapping.contains("ethnicity"), "{mapping}");
+    }
+}
+
+#[test]
+fn placeholder_for_a_parent_is_not_stored() {
+    for placeholder in ["Liệt sĩ", "LIỆT SỸ", "Vô danh"] {
+        let text = format!("Họ và tên|Ngày sinh|Số CCCD|Họ tên cha\n{AN}|Trần Văn Ba\n{MAI}|{placeholder}");
+        check_guessed(
+            "list.csv",
+            text.as_bytes(),
+            &[json!({ "/relations/0/name": "Trần Văn Ba" }), json!({ "/relations": null })],
+        );
+    }
+}
+
+#[test]
+fn check_asks_about_a_permanent_residence_that_is_labeled_as_temporary() {
+    let list = format!("Họ và tên|Ngày sinh|Số CCCD|Nơi thường trú\n{AN}|{HOME}\n{MAI}|Tạm trú: {ELSEWHERE}");
+    assert_eq!(undecided(&layout(&list, &[])), "Nơi thường trú");
+}
+
+#[test]
+fn import_asks_about_the_residences_of_people_who_have_left() {
+    for (heading, is_asked) in [("XÓA ĐĂNG KÝ", true), ("NHÂN KHẨU", false)] {
+        let list = format!(
+            "DANH SÁCH {heading} THƯỜNG TRÚ|||\nHọ và tên|Ngày sinh|Số CCCD|Nơi thường trú\n{AN}|{HOME}"
+        );
+        let (mapping, _) = guessed("list.csv", list.as_bytes());
+        assert_eq!(mapping.contains("undecided = [\"Nơi thường trú"), is_asked, "{mapping}");
+    }
 }

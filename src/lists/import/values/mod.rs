@@ -327,6 +327,7 @@ fn names_nobody(text: &str) -> bool {
     let words: Vec<&str> = lower.split_whitespace().collect();
     let is_sentence = words.len() == 1 || (words.len() <= 3 && !text.chars().skip(1).any(char::is_uppercase));
     matches!(words[..], ["không" | "chưa" | "đã", ..] | ["khong" | "x"] | ["khong" | "chua", "co" | "ro"])
+        || matches!(words[..], ["liệt", "sĩ" | "sỹ"] | ["vô", "danh"] | ["mồ", "côi"] | ["ly", "hôn"])
         || (is_sentence && deaths::is_in(text))
 }
 

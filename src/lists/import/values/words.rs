@@ -86,10 +86,13 @@ pub fn usual_value(path: &str, text: &str) -> Option<&'static str> {
 }
 
 /// The alpha-2 code of the country with this alpha-2 or alpha-3 code. Only capitals are a code, because "My" and "Bi" are the names
-/// of other countries without their diacritics. NGA is the code of Nigeria, but also the name of Russia.
+/// of other countries without their diacritics. NGA, MY, BI and AO are codes, but also the Vietnamese names of other countries.
 pub fn country(code: &str) -> Option<&'static str> {
     let mut codes = COUNTRIES.split(' ').map(|both| both.split_at(3));
-    codes.find(|(long, short)| (code == *long && code != "NGA") || code == *short).map(|(_, short)| short)
+    codes
+        .find(|(long, short)| code == *long || code == *short)
+        .filter(|_| !["NGA", "MY", "BI", "AO"].contains(&code))
+        .map(|(_, short)| short)
 }
 
 /// The built-in words of one field.

@@ -44,3 +44,6 @@ word-annulment = annulment
 word-officer_role = officer's role
 word-commune = commune
 change-request-proposer-suspended = the agency that proposed this write is suspended
+change-request-filter-with-submitted = queue, person and count apply only to the requests that the agency reviews
+book-selection = give a kind of civil act with a year, or a time, or a person
+book-counted-only-by-month = a commune's events are counted from its register book, and only by month

@@ -55,3 +55,4 @@ reason-change_request_state = change request state
 reason-change_request_limit = change request limit
 reason-subscription_limit = subscription limit
 reason-not_confirmed = not confirmed
+reason-officer_not_proven = officer not proven

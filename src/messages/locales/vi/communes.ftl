@@ -44,3 +44,6 @@ word-annulment = hủy đăng ký
 word-officer_role = vai trò của cán bộ
 word-commune = xã, phường
 change-request-proposer-suspended = cơ quan trình đề nghị này đang bị tạm đình chỉ
+change-request-filter-with-submitted = chỉ có thể lọc hoặc đếm các yêu cầu mà cơ quan xem xét
+book-selection = hãy nêu một loại việc hộ tịch kèm năm, hoặc một thời điểm, hoặc một người
+book-counted-only-by-month = sự kiện của xã, phường được đếm từ sổ hộ tịch và chỉ theo tháng

@@ -55,3 +55,4 @@ reason-change_request_state = trạng thái của yêu cầu không cho phép th
 reason-change_request_limit = có quá nhiều yêu cầu đang mở
 reason-subscription_limit = có quá nhiều đăng ký theo dõi
 reason-not_confirmed = chưa được xác nhận
+reason-officer_not_proven = không xác thực được cán bộ

@@ -342,3 +342,5 @@ word-party_registered = người liên quan đã có hồ sơ
 word-citizen_unregistered = công dân chưa có hồ sơ
 word-former_address = địa chỉ cũ
 word-ends_marriage = chấm dứt hôn nhân
+word-number_used = số đã được dùng
+word-officer_issuer = nơi cán bộ đăng nhập

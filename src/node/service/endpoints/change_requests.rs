@@ -3,22 +3,29 @@
 use dancu_domain::policy::Licence;
 use dancu_domain::requests::{self, Role};
 use dancu_domain::{level, matching};
+use dancu_messages::api;
 use dancu_proto::registry::{
-    ChangeRequestResponse, DecideChangeRequestRequest, GetChangeRequestRequest, ListChangeRequestsRequest,
-    ListChangeRequestsResponse, RequestContext, SubmitChangeRequestRequest,
+    ChangeRequestCount, ChangeRequestQueue as Queue, ChangeRequestResponse, DecideChangeRequestRequest,
+    GetChangeRequestRequest, ListChangeRequestsRequest, ListChangeRequestsResponse, RequestContext,
+    SubmitChangeRequestRequest,
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
+use dancu_runtime::machine::now_ms;
 use prost::Message;
+use tokio::time::Instant;
 use tonic::Status;
 
 use crate::service::call::Call;
 use crate::service::lookup::Lookup;
-use crate::service::read::LicensedView;
+use crate::service::read::{FoundRequest, LicensedView, valid_key};
 use crate::service::{status, write};
 
 /// The default and the maximum number of requests on a page.
 const PAGE: (usize, usize) = (50, 200);
+
+/// The number of requests that one call counts.
+const COUNTED: u32 = 10_000;
 
 service! {
     registry::change_requests_server::ChangeRequests;
@@ -76,50 +83,97 @@ async fn get(call: &Lookup, asked: GetChangeRequestRequest) -> Result<ChangeRequ
     Ok(ChangeRequestResponse { meta: Some(call.meta_of_read(&view, 0)), request, written: None })
 }
 
-async fn list(call: &Lookup, asked: ListChangeRequestsRequest) -> Result<ListChangeRequestsResponse, Status> {
+async fn list(
+    call: &Lookup,
+    mut asked: ListChangeRequestsRequest,
+) -> Result<ListChangeRequestsResponse, Status> {
     requests::check_id(&asked.after, "after", 0)?;
     let limit = super::page_size(asked.limit, PAGE)?;
+    Queue::try_from(asked.queue).map_err(|_| status::invalid("queue", api::UNKNOWN_VALUE))?;
+    if asked.submitted && (asked.queue != 0 || asked.person.is_some() || asked.count) {
+        return Err(status::invalid("submitted", api::CHANGE_REQUEST_FILTER_WITH_SUBMITTED));
+    }
+    asked.person = asked.person.map(|key| valid_key(Some(key), "person")).transpose()?;
     let need = |licence: &Licence| if asked.submitted { Ok(()) } else { requests::may_review(licence) };
     let view = call.read(None, need).await?;
     view.require_level(level::FACTS)?;
-    let (meta, agency) = (Some(call.meta_of_read(&view, 0)), call.agency_id().to_owned());
-    let max_bytes = call.max_message_bytes() / 2;
-    let page = call.run_batch(move || page(&view, &agency, &asked, limit, max_bytes)).await?;
+    let mut caller =
+        RequestContext { agency_id: call.agency_id().to_owned(), ..asked.context.take().unwrap_or_default() };
+    call.connection.attribute(&mut caller);
+    let (meta, max_bytes) = (Some(call.meta_of_read(&view, 0)), call.max_message_bytes() / 2);
+    let listing = Listing { view, caller, asked, deadline: call.deadline() };
+    let page = call
+        .run_batch(
+            move || if listing.asked.count { listing.counts() } else { listing.page(limit, max_bytes) },
+        )
+        .await?;
     Ok(ListChangeRequestsResponse { meta, ..page })
 }
 
-/// A page is full unless it is the last, and ends at a request that is on it, so it reveals no hidden request.
-fn page(
-    view: &LicensedView,
-    agency: &str,
-    asked: &ListChangeRequestsRequest,
-    limit: usize,
-    max_bytes: usize,
-) -> Result<ListChangeRequestsResponse, Status> {
-    let queues = match asked.submitted {
-        true => vec![requests::queue_of_submitter(agency)],
-        false => requests::queues_to_review(view.licence(), agency),
-    };
-    let (mut page, mut after, mut bytes) = (ListChangeRequestsResponse::default(), asked.after.clone(), 0);
-    loop {
-        let ids = view.queued(&queues, &after, PAGE.1)?;
-        for id in &ids {
-            let Some(found) = view.change_request(id, agency)? else { continue };
-            if !asked.submitted && (found.role != Role::Reviewer || !requests::is_open(&found.request)) {
-                continue;
-            }
+struct Listing {
+    view: LicensedView,
+    caller: RequestContext,
+    asked: ListChangeRequestsRequest,
+    deadline: Instant,
+}
+
+impl Listing {
+    fn page(&self, limit: usize, max_bytes: usize) -> Result<ListChangeRequestsResponse, Status> {
+        let (mut requests, mut bytes) = (Vec::new(), 0);
+        let next_after = self.scan(|found, _| {
             bytes += found.request.encoded_len();
-            if let Some(last) =
-                page.requests.last().filter(|_| page.requests.len() == limit || bytes > max_bytes)
-            {
-                page.next_after = last.id.clone();
-                return Ok(page);
+            let fits = requests.is_empty() || (requests.len() < limit && bytes <= max_bytes);
+            requests.extend(fits.then(|| self.view.disclose_request(found, &self.caller.agency_id)));
+            fits
+        })?;
+        Ok(ListChangeRequestsResponse { requests, next_after, ..Default::default() })
+    }
+
+    fn counts(&self) -> Result<ListChangeRequestsResponse, Status> {
+        let queues = [Queue::Overdue, Queue::ToApprove, Queue::Reported, Queue::Proposed];
+        let mut counts = queues.map(|queue| ChangeRequestCount { queue: queue.into(), requests: 0 });
+        let next_after = self.scan(|_, queue| {
+            let fits = counts.iter().map(|count| count.requests).sum::<u32>() < COUNTED;
+            counts
+                .iter_mut()
+                .filter(|count| fits && count.queue() == queue)
+                .for_each(|count| count.requests += 1);
+            fits
+        })?;
+        Ok(ListChangeRequestsResponse { counts: counts.into(), next_after, ..Default::default() })
+    }
+
+    /// Offers the selected requests to `take` until it declines one, and returns where the next page starts. That is after a request
+    /// which was taken, so it reveals no hidden one.
+    fn scan(&self, mut take: impl FnMut(FoundRequest, Queue) -> bool) -> Result<String, Status> {
+        let (Self { view, asked, .. }, agency) = (self, self.caller.agency_id.as_str());
+        let person = asked.person.as_ref().map(|key| view.single_person(key, "person")).transpose()?;
+        let queues = match asked.submitted {
+            true => vec![requests::queue_of_submitter(agency)],
+            false => requests::queues_to_review(view.licence(), agency),
+        };
+        let (mut after, mut taken, now_ms) = (asked.after.clone(), String::new(), now_ms());
+        while Instant::now() < self.deadline {
+            let ids = match &person {
+                Some(found) => {
+                    view.requests_about(found.person.uid)?.into_iter().filter(|id| *id > after).collect()
+                }
+                None => view.queued(&queues, &after, PAGE.1)?,
+            };
+            let Some(last) = ids.last() else { return Ok(String::new()) };
+            after.clone_from(last);
+            for id in ids {
+                let Some(found) = view.change_request(&id, agency)? else { continue };
+                let queue = requests::queue_of(&found.request, (agency, &self.caller.officer_id), now_ms);
+                let is_reviewed = found.role == Role::Reviewer && requests::is_open(&found.request);
+                if asked.submitted || (is_reviewed && [Queue::Unspecified, queue].contains(&asked.queue())) {
+                    if !take(found, queue) {
+                        return Ok(taken);
+                    }
+                    taken = id;
+                }
             }
-            page.requests.push(view.disclose_request(found, agency));
         }
-        match ids.last() {
-            Some(last) if ids.len() == PAGE.1 => after.clone_from(last),
-            _ => return Ok(page),
-        }
+        Err(status::deadline_exceeded())
     }
 }

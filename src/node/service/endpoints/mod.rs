@@ -87,6 +87,7 @@ mod consent;
 mod credentials;
 pub(super) mod feed;
 mod health;
+mod office;
 mod policy;
 mod receipts;
 pub(crate) mod registry;
@@ -111,6 +112,7 @@ use dancu_proto::registry::consent_server::ConsentServer;
 use dancu_proto::registry::credentials_server::CredentialsServer;
 use dancu_proto::registry::data_access_server::DataAccessServer;
 use dancu_proto::registry::eid_account_server::EidAccountServer;
+use dancu_proto::registry::office_server::OfficeServer;
 use dancu_proto::registry::policy_server::PolicyServer;
 use dancu_proto::registry::population_registry_server::PopulationRegistryServer;
 use dancu_proto::registry::residents_server::ResidentsServer;
@@ -160,7 +162,7 @@ pub(super) fn all(shared: &Arc<Shared>) -> Result<Dispatcher, ServeError> {
         )*};
     }
     add!(PopulationRegistryServer VerificationServer DataAccessServer UinManagementServer CredentialsServer);
-    add!(EidAccountServer PolicyServer ChangeFeedServer StatisticsServer ConsentServer AuditServer);
+    add!(EidAccountServer PolicyServer ChangeFeedServer StatisticsServer ConsentServer AuditServer OfficeServer);
     add!(ChangeRequestsServer ResidentsServer SubscriptionsServer AdminUnitsServer ClusterAdminServer);
     Ok(calls)
 }

@@ -63,6 +63,7 @@ async fn in_force(call: &Call, _: ReadPoliciesRequest) -> Result<ReadPoliciesRes
         agencies: policies.agencies().cloned().collect(),
         procedures: policies.procedures(),
         policies: policies.policies().cloned().collect(),
+        issuers: policies.issuers().cloned().collect(),
         meta: Some(view.meta),
     })
 }

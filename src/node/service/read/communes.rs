@@ -2,6 +2,7 @@
 
 use dancu_domain::date::day_in_viet_nam;
 use dancu_domain::fields::Fields;
+use dancu_domain::policy::PolicyKey;
 use dancu_domain::requests::{self, Reach, Role};
 use dancu_domain::units::Unit;
 use dancu_messages::api;
@@ -9,6 +10,7 @@ use dancu_proto::error::reject;
 use dancu_proto::json::{Words as _, word};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{ChangeRequest, ErrorReason, KeyResolution, Person, PersonField, ResidenceKind};
+use dancu_proto::store::policy_row::Row;
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
@@ -91,6 +93,18 @@ impl LicensedView {
     /// See [`LicensedView::failed`].
     pub fn queued(&self, queues: &[String], after: &str, limit: usize) -> Result<Vec<String>, Status> {
         self.state.queued(queues, after, limit).map_err(|error| self.failed(&error))
+    }
+
+    /// The IDs of the open change requests about a person, in ascending order.
+    ///
+    /// # Errors
+    /// See [`LicensedView::failed`].
+    pub fn requests_about(&self, uid: u64) -> Result<Vec<String>, Status> {
+        let row = self.state.policy_row(&PolicyKey::RequestsOf(uid)).map_err(|error| self.failed(&error))?;
+        let Some(Row::RequestsOf(row)) = row else { return Ok(Vec::new()) };
+        let mut ids: Vec<_> = row.requests.into_iter().map(|request| request.id).collect();
+        ids.sort_unstable();
+        Ok(ids)
     }
 
     /// A change request, if it exists for a caller from this agency.

@@ -12,6 +12,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use dancu_domain::book::Index;
 use dancu_domain::command::{Alias, leads_to};
 use dancu_domain::date::day_in_viet_nam;
 use dancu_domain::facts::{self, Visible};
@@ -21,7 +22,7 @@ use dancu_domain::protection::Veil;
 use dancu_domain::units::Unit;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    ConsentRecord, Fact, KeyResolution, PartialDate, Person, PersonField, PersonKey, RelatedPerson,
+    CivilAct, ConsentRecord, Fact, KeyResolution, PartialDate, Person, PersonField, PersonKey, RelatedPerson,
     ResidenceKind,
 };
 use dancu_proto::store::{ChangeRequestRow, GuessRow, PersonRow};
@@ -417,6 +418,16 @@ impl Records {
 
     pub fn queued(&self, queues: &[String], after: &str, limit: usize) -> Result<Vec<String>, ReadError> {
         Ok(self.state.queued(queues, after, limit)?)
+    }
+
+    /// The caller must decide whom the entries may name.
+    pub fn acts(
+        &self,
+        index: Index<'_>,
+        after: &str,
+        limit: usize,
+    ) -> Result<Vec<(String, CivilAct)>, ReadError> {
+        Ok(self.state.acts(index, after, limit)?)
     }
 
     /// The caller must decide who may see it: see `dancu_domain::requests::role`.

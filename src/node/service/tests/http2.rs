@@ -108,7 +108,7 @@ async fn earlier_reflection_version_describes_its_services() {
         panic!("no list of services")
     };
     let names: Vec<_> = list.service.into_iter().map(|service| service.name).collect();
-    assert!(names.iter().any(|name| name == own) && names.len() == 18, "{names:?}");
+    assert!(names.iter().any(|name| name == own) && names.len() == 19, "{names:?}");
     for name in names {
         let answer = ask(MessageRequest::FileContainingSymbol(name.clone())).await;
         assert!(matches!(answer, MessageResponse::FileDescriptorResponse(_)), "{name}: {answer:?}");

@@ -50,6 +50,14 @@ impl dispatch::Gatekeeper for Open {
         Ok(())
     }
 
+    fn sign_in(
+        &self,
+        connection: &dispatch::ConnectionContext,
+        token: &str,
+    ) -> Result<Arc<dispatch::ConnectionContext>, Status> {
+        super::sign_in::verified(&Default::default(), connection, token)
+    }
+
     fn check_gateway(&self, _: &dispatch::ConnectionContext) -> Result<(), Status> {
         Ok(())
     }
@@ -66,7 +74,7 @@ impl dispatch::Gatekeeper for Open {
 #[test]
 fn every_reason_has_a_status_with_its_name() {
     let reasons: Vec<_> = (1..).map_while(|number| ErrorReason::try_from(number).ok()).collect();
-    assert_eq!(reasons.len(), 55, "all reasons of the proto, which are numbered without a gap");
+    assert_eq!(reasons.len(), 56, "all reasons of the proto, which are numbered without a gap");
     for reason in reasons {
         let status = Status::from(reject(reason, "", Message::verbatim("why")));
         assert_eq!(status.code(), reason.status_code());
@@ -322,6 +330,7 @@ async fn reflection_shows_the_public_api_with_its_dependencies() {
             "dancu.registry.v1.Credentials",
             "dancu.registry.v1.DataAccess",
             "dancu.registry.v1.EidAccount",
+            "dancu.registry.v1.Office",
             "dancu.registry.v1.Policy",
             "dancu.registry.v1.PopulationRegistry",
             "dancu.registry.v1.Residents",

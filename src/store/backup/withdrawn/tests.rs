@@ -486,3 +486,25 @@ fn agency_whose_restored_policy_permits_tokens_gets_a_new_key_for_an_ended_one()
     assert_eq!(withdrawn.invalidated_tokens, ["SHOP"]);
     assert!(!keys[0].key.is_empty() && keys[0].key != ended[0].key);
 }
+
+#[test]
+fn removed_officer_and_replaced_key_stay_withdrawn() {
+    let state = |ids: &[&str], key: &str| {
+        let officers =
+            ids.iter().map(|id| AgencyOfficer { id: (*id).into(), ..Default::default() }).collect();
+        let agency = Agency { agency_id: "A".into(), issuer: "i".into(), officers, ..Default::default() };
+        (agency, TokenIssuer { name: "i".into(), keys: vec![key.into()], ..Default::default() })
+    };
+    let policies = |(agency, issuer)| {
+        [Row::Agency(agency), Row::Issuer(issuer)]
+            .into_iter()
+            .fold(Policies::default(), |all, row| all.with(&PolicyRow { row: Some(row) }))
+    };
+    let repeated = withdrawals(&policies(state(&["1", "2"], "old")), &policies(state(&["2", "3"], "new")));
+    let (agency, issuer) = state(&["2"], "new");
+    let expected = [
+        Op::PutPolicy(PutPolicyItem { item: Some(Item::Agency(agency)) }),
+        Op::ApplyPolicies(ApplyPoliciesRequest { issuers: vec![issuer], ..Default::default() }),
+    ];
+    assert!(repeated.into_iter().map(|(_, op)| op).eq(expected));
+}

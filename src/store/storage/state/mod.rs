@@ -105,6 +105,7 @@
 
 mod apply;
 mod audit_catalog;
+mod book;
 mod chain;
 mod change_requests;
 mod changes;

@@ -198,6 +198,8 @@ pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
         PolicyKey::Queued { queue, id } => format!("q{queue}\0{id}").into_bytes(),
         PolicyKey::Feed(name) => [b"f", name.as_bytes()].concat(),
         PolicyKey::TokenKey(agency) => [b"t", agency.as_bytes()].concat(),
+        PolicyKey::Issuer(name) => [b"i", name.as_bytes()].concat(),
+        PolicyKey::Book(key) => [b"k", key.as_bytes()].concat(),
         PolicyKey::Recovery => b"l".to_vec(),
         PolicyKey::Restriction => b"s".to_vec(),
         PolicyKey::Share(node_id, name) => [b"h", &node_id.to_be_bytes()[..], name.as_bytes()].concat(),
@@ -254,9 +256,9 @@ pub(super) fn consents_of(uid: u64) -> Vec<u8> {
     [CONSENTS_OF, &uid.to_be_bytes()].concat()
 }
 
-/// The key prefixes of the rows that are also kept in memory: agencies, policies, procedures, change feeds, token keys, the
-/// recovery and the restriction.
-pub(super) const IN_MEMORY_POLICIES: [&[u8]; 7] = [b"a", b"p", b"r", b"f", b"t", b"l", b"s"];
+/// The key prefixes of the rows that are also kept in memory: agencies, policies, procedures, change feeds, token keys,
+/// issuers, the recovery and the restriction.
+pub(super) const IN_MEMORY_POLICIES: [&[u8]; 8] = [b"a", b"p", b"r", b"f", b"t", b"i", b"l", b"s"];
 
 /// Key prefix of the rows for receipt keys.
 pub(super) const RECEIPT_KEYS: &[u8] = b"receipt/";

@@ -1,12 +1,16 @@
-//! The desk, where a clerk starts: the change requests that wait, and what this console has recorded today.
+//! The desk, where a clerk starts: the change requests that wait, and what the office has recorded today.
 //!
 //! | file | purpose |
 //! |---|---|
-//! | mod.rs | the queues |
+//! | mod.rs | the first page, and the sidebar |
+//! | queue.rs | the queues of change requests |
 //! | request.rs | one request, and the buttons that decide it |
 //! | report.rs | the form that reports a suspected error |
+//! | book.rs | the register book, and its monthly counts |
 //! | residents.rs | the residents of a commune |
 
+pub mod book;
+pub mod queue;
 mod report;
 mod request;
 mod residents;
@@ -18,22 +22,17 @@ use axum::extract::DefaultBodyLimit;
 use axum::response::Response;
 use axum::routing::get;
 use dancu_client::{Client, ClientError};
-use dancu_domain::date::day_in_viet_nam;
-use dancu_proto::registry::{
-    ChangeRequest, ChangeRequestState as State, ErrorReason, ListChangeRequestsResponse, ReadOptions,
-};
-use dancu_runtime::machine::now_ms;
+use dancu_proto::registry::{ErrorReason, ListChangeRequestsRequest, ListChangeRequestsResponse, Operation};
+use dancu_ui::json::word;
 use dancu_ui::language::{Text, localize, tr};
-use dancu_ui::{requests, time, words};
 use maud::{Markup, html};
-use parking_lot::Mutex;
+use tonic::Code;
 
 use super::context::{self, Context};
-use super::people::{self, People};
-use super::{PERSON, field};
+use super::field;
+use super::people::People;
 use crate::frame::{Content, Tab};
 use crate::pages::visits::{self, MAX_FORM_BYTES, VisitRequest};
-use crate::pages::{headings, table};
 use crate::{Console, Role, m};
 
 pub use self::request::Outcome;
@@ -46,75 +45,86 @@ pub const REQUEST: &str = "/desk/request";
 pub const REPORT: &str = "/desk/report";
 /// The residents of a commune.
 const RESIDENTS: &str = "/desk/residents";
+/// A page of a queue.
+const QUEUE: &str = "/desk/queue";
+/// A page of the register book.
+const BOOK: &str = "/desk/book";
 
-/// The open requests that the desk reads. They are the oldest ones.
-const OPEN: u32 = 200;
-/// The rows that a queue shows. Each takes a read of the person's name.
-const ROWS: usize = 12;
-/// How far back the desk lists the agency's own requests.
-const OWN_FOR_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+/// The rows of each list on the first page, and on its own pages. Each takes a read of the person's name.
+const FIRST_ROWS: u32 = 5;
+const ROWS: u32 = 25;
 
 pub fn routes() -> Router<Arc<Console>> {
     Router::new()
         .route(TAB.path, get(show).post(visits::open))
+        .route(QUEUE, get(queue::show).post(visits::open))
+        .route(BOOK, get(book::show).post(visits::open))
         .route(REQUEST, get(request::show).post(request::submit))
         .route(REPORT, get(report::show).post(report::submit))
         .route(RESIDENTS, get(residents::show).post(visits::open))
         .layer(DefaultBodyLimit::max(MAX_FORM_BYTES))
 }
 
-/// The writes that this console has made today, oldest first. It keeps no personal data but the uid.
-#[derive(Default)]
-pub struct Journal(Mutex<Vec<Entry>>);
-
-#[derive(Clone)]
-struct Entry {
-    time_ms: u64,
-    what: Text,
-    uid: u64,
-}
-
-impl Journal {
-    /// Notes a write that has changed a record.
-    pub fn add(&self, write: &dancu_proto::registry::Write, uid: u64) {
-        self.0.lock().push(Entry { time_ms: now_ms(), what: requests::kind_name(write), uid });
-    }
-
-    /// Today's entries, newest first. Earlier ones are dropped.
-    fn today(&self) -> Vec<Entry> {
-        let mut entries = self.0.lock();
-        entries.retain(|entry| day_in_viet_nam(entry.time_ms) == time::today());
-        entries.iter().rev().cloned().collect()
-    }
-}
-
-/// What the desk shows.
-struct Desk {
-    /// The queues with their titles; none for an agency that reviews nothing.
-    queues: Vec<(Text, Vec<ChangeRequest>)>,
-    /// Whether there are more open requests than were read.
-    has_more: bool,
-    /// The agency's recent requests that are in no queue, newest first.
-    own: Vec<ChangeRequest>,
-    recorded: Vec<Entry>,
-    people: People,
-}
-
 async fn show(page: VisitRequest) -> Response {
-    let VisitRequest { console, reader, visit, .. } = &page;
-    let context = console.last_officer.complete(&visit.entries, &console.client);
-    let desk = match reader.write(|| context.officer_error()) {
-        Some(mistake) => Err(mistake),
-        None => {
-            let read = Desk::read(console, &context.client(&console.client)).await;
-            read.map_err(|error| reader.write(|| context::mistake(&error, None)))
+    let desk = Desk::of(page);
+    let Desk { client, context, .. } = &desk;
+    let body = async {
+        let mut lists = Vec::new();
+        for queue in queue::offered(context) {
+            lists.extend(if_available(queue::card(client, context, queue, "", FIRST_ROWS).await)?);
         }
+        if context.may(Operation::History) {
+            lists.extend(if_available(book::today(client, context).await)?);
+        }
+        Ok(html! { @for list in &lists { (list) } @if lists.is_empty() { p.card { (tr(m::DESK_EMPTY)) } } })
     };
-    console.page(reader, Some(TAB), || {
-        let body = match desk {
-            Ok(desk) => desk.render(&context),
-            Err(mistake) => {
-                let mistakes = [mistake];
+    desk.render(m::TAB_DESK, body).await
+}
+
+/// Takes a list for empty if the agency may not read it, or if the cluster does not have it yet.
+fn if_available<T: Default>(read: Result<T, ClientError>) -> Result<T, ClientError> {
+    use ErrorReason::{AttributeNotPermitted, ClusterState, OperationNotPermitted};
+    match read {
+        Err(error)
+            if matches!(error.reason(), OperationNotPermitted | AttributeNotPermitted | ClusterState) =>
+        {
+            Ok(T::default())
+        }
+        Err(error) if error.code() == Code::Unimplemented => Ok(T::default()),
+        read => read,
+    }
+}
+
+/// A request for a page that has the sidebar.
+struct Desk {
+    page: VisitRequest,
+    context: Context,
+    client: Client,
+}
+
+impl Desk {
+    fn of(page: VisitRequest) -> Self {
+        let context = page.console.user.complete(&page.visit.entries, &page.console.client);
+        Self { client: context.client(&page.console.client), context, page }
+    }
+
+    /// Renders a body beside the sidebar, or else the form that asks for the officer and the purpose.
+    async fn render(&self, title: Text, body: impl Future<Output = Result<Markup, ClientError>>) -> Response {
+        let Self { page, context, client } = self;
+        let read = async {
+            context.officer_error().map_or(Ok(()), Err)?;
+            let mut counted = ListChangeRequestsResponse::default();
+            if context.reviews() {
+                let asked = ListChangeRequestsRequest { count: true, limit: 1, ..Default::default() };
+                counted = if_available(client.find_change_requests(asked).await)
+                    .map_err(|error| context::mistake(&error, None))?;
+            }
+            let body = body.await.map_err(|error| context::mistake(&error, None))?;
+            Ok(html! { div.sided { (self.sidebar(&counted)) div { (body) } } })
+        };
+        let read = page.reader.write_async(read).await.map_err(|mistake| [mistake]);
+        page.console.page(&page.reader, Some(TAB), || {
+            let body = read.unwrap_or_else(|mistakes| {
                 html! {
                     (field::summary(&mistakes, []))
                     form.card.column method="post" action=(TAB.path) {
@@ -122,149 +132,43 @@ async fn show(page: VisitRequest) -> Response {
                         p.actions { button { (tr(m::DESK_OPEN)) } }
                     }
                 }
-            }
-        };
-        Content::new(tr(m::TAB_DESK), body)
-    })
-}
-
-impl Desk {
-    async fn read(console: &Console, client: &Client) -> Result<Self, ClientError> {
-        let open = match client.list_change_requests(false, String::new(), OPEN).await {
-            Err(error)
-                if matches!(
-                    error.reason(),
-                    ErrorReason::OperationNotPermitted | ErrorReason::AttributeNotPermitted
-                ) =>
-            {
-                None
-            }
-            open => Some(open?),
-        };
-        let since = day_in_viet_nam(now_ms().saturating_sub(OWN_FOR_MS));
-        let since = format!("{:04}{:02}{:02}", since.year, since.month, since.day);
-        let mut own = client.list_change_requests(true, since, OPEN).await?;
-        let is_queued = |id: &str| open.iter().flat_map(|page| &page.requests).any(|queued| queued.id == id);
-        own.requests.retain(|request| !is_queued(&request.id));
-        own.requests
-            .sort_by_key(|request| std::cmp::Reverse(request.closed_at_ms.max(submitted_ms(request))));
-        let has_more = open.iter().chain([&own]).any(|page| !page.next_after.is_empty());
-        let queues = open.map(|open| queues(open, client)).unwrap_or_default();
-        let recorded = console.journal.today();
-        let listed = queues
-            .iter()
-            .map(|(_, queue)| queue)
-            .chain([&own.requests])
-            .flat_map(|queue| queue.iter().take(ROWS));
-        let uids =
-            listed.map(|request| request.person_uid).chain(recorded.iter().take(ROWS).map(|entry| entry.uid));
-        let people = people::by_uid(client, uids.collect(), ReadOptions::default()).await;
-        Ok(Self { queues, has_more, own: own.requests, recorded, people })
+            });
+            Content::new(tr(title), body)
+        })
     }
 
-    fn render(&self, context: &Context) -> Markup {
-        let counts = self.queues.iter().map(|(title, queue)| (*title, queue.len()));
+    fn sidebar(&self, counted: &ListChangeRequestsResponse) -> Markup {
+        let context = &self.context;
         html! {
-            form.card.find method="post" action=(super::TAB.path) {
+            form.card.sidebar method="post" action=(QUEUE) {
                 (context.hidden())
-                label for="number" { (tr(m::DESK_FIND)) }
-                input #number name="number" autocomplete="off";
-                button { (tr(m::SEARCH_SUBMIT)) }
-                button.second formaction=(RESIDENTS) { (tr(m::RESIDENTS_TITLE)) }
-                button.second formaction=(super::CHECK) { (tr(m::CHECK_TITLE)) }
-            }
-            div.cards.brief {
-                @for (place, (title, count)) in counts.chain([(m::DESK_RECORDED, self.recorded.len())]).enumerate() {
-                    div.card.late[title == m::DESK_OVERDUE && count > 0] {
-                        @if count > 0 { a.small href={ "#queue-" (place) } { (tr(title)) } } @else { span.quiet.small { (tr(title)) } }
-                        strong.figure { (count) }
+                @if let Some(office) = &context.office { strong { (office.agency.name) } }
+                @for queue in queue::offered(context) {
+                    button.link name="queue" value=(word(queue)) {
+                        span { (tr(queue::title(queue))) }
+                        @if let Some(count) = counted.counts.iter().find(|count| count.queue() == queue) {
+                            span.badge.(if count.requests == 0 { "quiet" } else { queue::color(queue) }) {
+                                (count.requests) @if !counted.next_after.is_empty() { "+" }
+                            }
+                        }
                     }
                 }
-            }
-            @if self.has_more { p.finding.warning { (localize(m::DeskMore { count: OPEN })) } }
-            @for (place, (title, queue)) in self.queues.iter().enumerate() { (self.queue(place, *title, queue, context)) }
-            (self.journal(context))
-            (self.queue(self.queues.len() + 1, m::DESK_OWN, &self.own, context))
-        }
-    }
-
-    fn name(&self, uid: u64) -> String {
-        match self.people.get(&uid) {
-            Some(named) => named.label(),
-            None if uid == 0 => localize(m::DESK_NOBODY),
-            None => localize(m::RecordByUid { uid }),
-        }
-    }
-
-    fn queue(&self, place: usize, title: Text, queue: &[ChangeRequest], context: &Context) -> Markup {
-        let titles = [m::COLUMN_NAME, m::DESK_SUBJECT, m::DESK_FROM, m::DESK_STATE, m::DESK_DUE];
-        html! {
-            @if !queue.is_empty() {
-                form.card id={ "queue-" (place) } method="post" action=(REQUEST) {
-                    (context.hidden())
-                    h2 { (tr(title)) }
-                    (table(tr(title), "worded stacked", headings("", &titles), html! {
-                        @for request in queue.iter().take(ROWS) { tr {
-                            th scope="row" { button.link name="request" value=(request.id) { (self.name(request.person_uid)) } }
-                            td.sentence data-name=(tr(titles[1])) { (requests::subject(request)) }
-                            td data-name=(tr(titles[2])) { (request.steps.first().map(requests::author).unwrap_or_default()) }
-                            td data-name=(tr(titles[3])) { (words::in_words(request.state())) }
-                            td.time data-name=(tr(titles[4])) { @if request.closed_at_ms == 0 { (time::local_date(request.due_ms)) } }
-                        } }
-                    }))
-                    @if queue.len() > ROWS { p.quiet { (localize(m::DeskFurther { count: queue.len() - ROWS })) } }
+                hr;
+                @if context.may(Operation::History) {
+                    button.link formaction=(BOOK) { (tr(m::DESK_RECORDED)) }
+                    button.link formaction=(BOOK) name="kind" value="birth" { (tr(m::BOOK_TITLE)) }
                 }
-            }
-        }
-    }
-
-    fn journal(&self, context: &Context) -> Markup {
-        let titles = [m::COLUMN_NAME, m::DESK_SUBJECT, time::TIME];
-        html! {
-            @if !self.recorded.is_empty() {
-                form.card id={ "queue-" (self.queues.len()) } method="post" action=(PERSON) {
-                    (context.hidden())
-                    h2 { (tr(m::DESK_RECORDED)) }
-                    (table(tr(m::DESK_RECORDED), "worded stacked", headings("", &titles), html! {
-                        @for entry in &self.recorded { tr {
-                            th scope="row" { button.link name="key" value={ "uid=" (entry.uid) } { (self.name(entry.uid)) } }
-                            td.sentence data-name=(tr(titles[1])) { (tr(entry.what)) }
-                            td.time data-name=(tr(titles[2])) { (time::local(entry.time_ms)) }
-                        } }
-                    }))
-                    p.quiet.small { (tr(m::DESK_RECORDED_SCOPE)) }
-                }
+                @if context.may(Operation::ListResidents) { button.link formaction=(RESIDENTS) { (tr(m::RESIDENTS_TITLE)) } }
+                button.link formaction=(super::CHECK) { (tr(m::CHECK_TITLE)) }
             }
         }
     }
 }
 
-fn submitted_ms(request: &ChangeRequest) -> u64 {
-    request.steps.first().map_or(0, |step| step.time_ms)
-}
-
-/// Whether the client's own officer took the last step of a request.
-fn is_mine(request: &ChangeRequest, client: &Client) -> bool {
-    let options = client.options();
-    request
-        .steps
-        .last()
-        .is_some_and(|step| step.agency_id == options.agency_id && step.officer_id == options.officer_id)
-}
-
-/// Sorts open requests into queues, each with the oldest first.
-fn queues(mut open: ListChangeRequestsResponse, client: &Client) -> Vec<(Text, Vec<ChangeRequest>)> {
-    let mut queues = [m::DESK_OVERDUE, m::DESK_TO_APPROVE, m::DESK_REPORTED, m::DESK_WAITING]
-        .map(|title| (title, Vec::new()));
-    open.requests.sort_by_key(submitted_ms);
-    for request in open.requests {
-        let place = match request.state() {
-            _ if requests::is_overdue(&request, now_ms()) => 0,
-            State::AwaitingApproval if is_mine(&request, client) => 3,
-            State::AwaitingApproval => 1,
-            _ => 2,
-        };
-        queues[place].1.push(request);
+fn name(people: &People, uid: u64) -> String {
+    match people.get(&uid) {
+        Some(named) => named.label(),
+        None if uid == 0 => localize(m::DESK_NOBODY),
+        None => localize(m::RecordByUid { uid }),
     }
-    queues.into()
 }

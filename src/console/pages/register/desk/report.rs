@@ -37,7 +37,7 @@ const REPORTABLE: [F; 12] = [
 
 /// Sends a complete report and redirects to its page. Any other form leads to the form's own page.
 pub async fn submit(State(console): State<Arc<Console>>, mut entries: FormData) -> Redirect {
-    let client = console.last_officer.context(&entries, &console.client).client(&console.client);
+    let client = console.user.context(&entries, &console.client).client(&console.client);
     let fields: Vec<F> = entries.all("field").filter_map(named).collect();
     let evidence = requests::one_line(entries.get("evidence"));
     let mut outcome = None;

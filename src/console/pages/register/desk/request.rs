@@ -12,8 +12,7 @@ use dancu_forms::Input;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     ChangeRequest, ChangeRequestAction as Action, ChangeRequestKind as Kind, ChangeRequestState as State,
-    CheckWriteResponse, DecideChangeRequestRequest, Doubt, ExplainRequest, Operation, ReadOptions,
-    RequestContext, Written,
+    CheckWriteResponse, DecideChangeRequestRequest, Doubt, Operation, ReadOptions, RequestContext, Written,
 };
 use dancu_runtime::machine::now_ms;
 use dancu_ui::json::{self, named, word};
@@ -21,7 +20,7 @@ use dancu_ui::language::{Text, localize, tr};
 use dancu_ui::{requests, time, words};
 use maud::{Markup, html};
 
-use super::{REQUEST, TAB, is_mine};
+use super::{REQUEST, TAB, book};
 use crate::frame::Content;
 use crate::pages::entries::{FormData, hidden};
 use crate::pages::problem;
@@ -39,10 +38,10 @@ pub type Outcome = Option<Arc<Result<Option<Written>, ClientError>>>;
 
 /// Takes the step of the button that was pressed, if any, and redirects to the request's page.
 pub async fn submit(Shared(console): Shared<Arc<Console>>, mut entries: FormData) -> Redirect {
-    let context = console.last_officer.context(&entries, &console.client);
+    let context = console.user.context(&entries, &console.client);
     let mut outcome = None;
     if let Some(action) = named::<Action>(entries.get(".action")) {
-        outcome = Some(Arc::new(decide(&console, &context.client(&console.client), &entries, action).await));
+        outcome = Some(Arc::new(decide(&context.client(&console.client), &entries, action).await));
         if outcome.as_deref().is_some_and(Result::is_ok) {
             entries.remove("note");
         }
@@ -57,28 +56,13 @@ pub(super) fn open(console: &Console, entries: FormData, outcome: Outcome) -> Re
     Redirect::to(&visits::url(REQUEST, &key))
 }
 
-async fn decide(
-    console: &Console,
-    client: &Client,
-    entries: &FormData,
-    action: Action,
-) -> Result<Option<Written>, ClientError> {
+async fn decide(client: &Client, entries: &FormData, action: Action) -> Result<Option<Written>, ClientError> {
     let step = requests::step(entries.get("request"), action, entries.get("note"));
     let step = DecideChangeRequestRequest { seen_step_ms: entries.get(".step").parse().unwrap_or(1), ..step };
     let confirmed = entries.all(".confirm").filter_map(named::<Doubt>).map(i32::from).collect();
     let context =
         RequestContext { request_id: entries.get(".request").to_owned(), confirmed, ..client.context() };
-    // The request loses its write when it is applied.
-    let write = if action == Action::Approve {
-        client.change_request(step.id.clone()).await?.request.and_then(|it| it.write)
-    } else {
-        None
-    };
-    let written = client.decide_change_request(context, step).await?.written;
-    if let Some((write, written)) = write.as_ref().zip(written.as_ref()) {
-        console.journal.add(write, written.person_uid);
-    }
-    Ok(written)
+    Ok(client.decide_change_request(context, step).await?.written)
 }
 
 /// What the page shows.
@@ -99,13 +83,20 @@ struct Page {
 /// Shows the request in the visit's form.
 pub async fn show(page: VisitRequest) -> Response {
     let VisitRequest { console, reader, visit, .. } = &page;
-    let context = console.last_officer.complete(&visit.entries, &console.client);
-    let read = Page::read(&context.client(&console.client), visit.entries.get("request")).await;
+    let context = console.user.complete(&visit.entries, &console.client);
+    let client = context.client(&console.client);
+    let read = Page::read(&client, &context, visit.entries.get("request")).await;
+    let act = match visit.results.step.as_deref() {
+        Some(Ok(Some(written))) => book::entry_of(&client, &context, written).await,
+        _ => None,
+    };
     console.page(reader, Some(TAB), || {
         let body = html! {
             @match visit.results.step.as_deref() {
                 Some(Ok(written)) => div.finding.good role="status" {
-                    strong { (tr(if written.is_some() { m::EVENT_RECORDED } else { m::REQUEST_SAVED })) }
+                    @let outcome = written.as_ref().map(|it| if it.changed { m::EVENT_RECORDED } else { m::EVENT_UNCHANGED });
+                    strong { (tr(outcome.unwrap_or(m::REQUEST_SAVED))) }
+                    (book::numbered(act.as_ref()))
                     @if let Some(number) = written.as_ref().map(|it| &it.new_personal_id).filter(|it| !it.is_empty()) {
                         p { (tr(m::EVENT_NEW_PERSONAL_ID)) " " span.figure { (number) } }
                     }
@@ -122,12 +113,12 @@ pub async fn show(page: VisitRequest) -> Response {
             }
             form.actions method="post" action=(TAB.path) { (context.hidden()) button.second { (tr(m::REQUEST_BACK)) } }
         };
-        Content::new(tr(m::REQUEST_TITLE), body)
+        Content::new(tr(m::REQUEST_TITLE), html! { div.single { (body) } })
     })
 }
 
 impl Page {
-    async fn read(client: &Client, id: &str) -> Result<Self, ClientError> {
+    async fn read(client: &Client, context: &Context, id: &str) -> Result<Self, ClientError> {
         let request = client.change_request(requests::typed_id(id)).await?.request.unwrap_or_default();
         let key = Key::PersonUid(request.person_uid).into();
         let record = permitted::read(client.clone(), key, ReadOptions::default()).await.ok();
@@ -143,22 +134,15 @@ impl Page {
                 checked => preview = Some(checked),
             }
         }
-        let may = async |operation: Operation| {
-            let asked = ExplainRequest {
-                context: Some(client.context()),
-                operations: vec![operation.into()],
-                ..Default::default()
-            };
-            client.explain(asked).await.map(|it| it.permitted)
-        };
-        let (may_review, may_approve) = (may(Operation::Review).await?, may(Operation::Approve).await?);
+        let (may_review, may_approve) = (context.may(Operation::Review), context.may(Operation::Approve));
         // A submitter sees only its own steps, which then do not explain the state.
         let is_ours = request.steps.last().is_some_and(|step| {
             step.agency_id == client.options().agency_id
                 && (step.action() == Action::Propose || request.state() == State::Reported)
         });
         Ok(Self {
-            is_mine: is_mine(&request, client),
+            is_mine: is_ours
+                && request.steps.last().is_some_and(|step| step.officer_id == client.options().officer_id),
             request,
             record,
             preview,
@@ -214,6 +198,7 @@ impl Page {
         html! {
             section.card {
                 @for doubt in &self.doubts { p.finding.warning { (words::doubt(*doubt)) } }
+                @for doubt in preview.iter().flat_map(CheckWriteResponse::unusual) { p.finding.warning { (words::doubt(doubt)) } }
                 @match preview {
                     Ok(preview) if !preview.changes.is_empty() => (changes::render(&preview.changes)),
                     Ok(preview) => p.finding.warning { (tr(if preview.changed { m::REQUEST_NO_PREVIEW } else { m::EVENT_REVIEW_UNCHANGED })) },

@@ -23,7 +23,11 @@ const PAGE: u32 = 100;
 /// Shows the form, and the page of residents that it asks for.
 pub async fn show(page: VisitRequest) -> Response {
     let VisitRequest { console, reader, visit, .. } = &page;
-    let (entries, context) = (&visit.entries, console.last_officer.complete(&visit.entries, &console.client));
+    let (mut entries, context) =
+        (visit.entries.clone(), console.user.complete(&visit.entries, &console.client));
+    if !entries.has("commune") && !context.commune().is_empty() {
+        entries.set("commune", 0, &context.commune());
+    }
     let kind = named(entries.get("kind")).unwrap_or(ResidenceKind::Permanent);
     let residence =
         if kind == ResidenceKind::Temporary { F::TemporaryResidences } else { F::PermanentResidence };
@@ -55,7 +59,7 @@ pub async fn show(page: VisitRequest) -> Response {
         ];
         let body = html! {
             (field::summary(&mistakes, &fields))
-            @if let Some((commune, Ok(found))) = &listed { (results(&words::described(commune), found, &columns, entries, &context)) }
+            @if let Some((commune, Ok(found))) = &listed { (results(&words::described(commune), found, &columns, &entries, &context)) }
             form.card.column method="post" action=(RESIDENTS) {
                 @for it in &fields { (field::shown(it, 0, entries.get(&it.name), &mistakes)) }
                 (context.fields(false, &mistakes))

@@ -7,8 +7,8 @@ use dancu_domain::date::{surely_before, years_after};
 use dancu_domain::law::{ADOPTED_BY_KIN_UNDER, MAN_MARRIES, WOMAN_MARRIES};
 use dancu_forms::Form;
 use dancu_proto::registry::{
-    ChangeRequest, Gender, KeyResolution, MaritalStatus, PartialDate, Person, PersonField, PersonStatus,
-    RelatedPerson, RelationKind, Standing,
+    ChangeRequest, Gender, KeyResolution, MaritalStatus, Operation, PartialDate, Person, PersonField,
+    PersonStatus, RelatedPerson, RelationKind, Standing,
 };
 use dancu_ui::language::{Text, tr};
 use maud::{Markup, html};
@@ -46,14 +46,42 @@ type Offer = (Entries, Form);
 
 /// The buttons for all events, for a user who does not start from a person's record.
 pub fn all(context: &Context) -> Markup {
-    let offers = Form::all().into_iter().map(|form| (Entries::new(), form)).collect();
-    html! { h2.events { (tr(m::EVENT_BUTTONS)) } (grouped(context, offers, &DAILY, m::EVENT_RARE_BUTTONS)) }
+    grouped(
+        context,
+        permitted(context).map(|form| (Entries::new(), form)).collect(),
+        &DAILY,
+        m::EVENT_RARE_BUTTONS,
+    )
+}
+
+/// The forms that the user may send.
+pub fn permitted(context: &Context) -> impl Iterator<Item = Form> {
+    Form::all()
+        .into_iter()
+        .filter(|form| operations(&form.kind).iter().any(|operation| context.may(*operation)))
+}
+
+/// The operations of which a form needs one.
+fn operations(kind: &str) -> &'static [Operation] {
+    use Operation as O;
+    match kind {
+        "birth" => &[O::Birth],
+        "death" | "annul-death" => &[O::Death],
+        "marriage" | "divorce" | "widow" | "annul-marriage" | "annul-divorce" => &[O::Marriage],
+        "adoption" | "recognize" | "annul-parent" => &[O::Adoption],
+        "move" | "deregister" | "annul-move" => &[O::Move],
+        "correct" => &[O::Correction],
+        "number" | "revive-number" => &[O::PersonalId],
+        "merge" | "annul-merge" => &[O::Merge],
+        "contact" | "nationality" => &[O::Patch],
+        _ => &[O::Death, O::Marriage, O::Adoption, O::Move, O::Patch],
+    }
 }
 
 /// The main action of a record. It opens the buttons for the events that can happen to the person, whom the user saw at revision
 /// `seen`.
 pub fn of(subject: &Subject<'_>, context: &Context, seen: u64) -> Markup {
-    let offers = subject.offers(&[(SEEN, seen.to_string())]);
+    let offers = subject.offers(context, &[(SEEN, seen.to_string())]);
     html! {
         @if !offers.is_empty() {
             details.main { summary { (tr(m::EVENT_BUTTONS)) } (grouped(context, offers, &DAILY, m::EVENT_RARE_BUTTONS)) }
@@ -77,7 +105,7 @@ pub fn to_correct(subject: &Subject<'_>, context: &Context, seen: u64, report: &
             _ => &[],
         }
     };
-    let offers = subject.offers(&[(SEEN, seen.to_string()), (CORRECTS, report.id.clone())]);
+    let offers = subject.offers(context, &[(SEEN, seen.to_string()), (CORRECTS, report.id.clone())]);
     grouped(
         context,
         offers,
@@ -113,12 +141,12 @@ fn grouped(context: &Context, offers: Vec<Offer>, first: &[&str], rest: Text) ->
 
 impl Subject<'_> {
     /// The forms of the events that can happen to this person, each also filled in with `shared`.
-    fn offers(&self, shared: &[(&'static str, String)]) -> Vec<Offer> {
+    fn offers(&self, context: &Context, shared: &[(&'static str, String)]) -> Vec<Offer> {
         let offer = |form: Form| {
             let entries = self.entries(&form.kind).filter(|_| self.fits(&form.kind))?;
             Some(([&entries, shared].concat(), form))
         };
-        Form::all().into_iter().filter_map(offer).collect()
+        permitted(context).filter_map(offer).collect()
     }
 
     /// Whether an event can happen to this person today, judging by the record.

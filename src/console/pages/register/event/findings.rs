@@ -2,7 +2,7 @@
 //! the event changes although the form does not mention them.
 
 use dancu_client::Client;
-use dancu_domain::card;
+use dancu_domain::{book, card};
 use dancu_forms::Form;
 use dancu_proto::registry::{Person, PersonField, ReadOptions, RelationKind};
 use dancu_ui::language::localize;
@@ -34,6 +34,8 @@ pub struct Findings {
     pub cards: Vec<(String, usize, CardCheck)>,
     pub effect: Effect,
     pub conflict: Option<Conflict>,
+    /// Whether the user cannot open the record of a person who seems to be registered already.
+    pub hides_duplicate: bool,
 }
 
 /// What an event changes although its form does not show it.
@@ -82,7 +84,7 @@ impl Findings {
             }
             _ => Effect::None,
         };
-        Self { cards, effect, conflict: Conflict::read(client, entries, found).await }
+        Self { cards, effect, conflict: Conflict::read(client, entries, found).await, hides_duplicate: false }
     }
 
     /// Whether a scanned card is not in force, or differs from the record.
@@ -107,13 +109,31 @@ impl Findings {
             Effect::Spouse(Some(name)) => vec![localize(m::ReviewSpouse { name: name.as_str() })],
             Effect::Spouse(None) => vec![localize(m::REVIEW_SPOUSE_UNKNOWN)],
         };
-        html! { @for line in lines.into_iter().chain(limit(form, entries)) { p.finding { (line) } } }
+        html! { @for line in lines.into_iter().chain(own_number(form, entries)).chain(limit(form, entries)) { p.finding { (line) } } }
     }
+}
+
+/// Says which number the register book takes from the document.
+fn own_number(form: &Form, entries: &FormData) -> Option<String> {
+    let kind = match form.kind.as_str() {
+        "correct" => "correction",
+        "recognize" => "recognition",
+        kind => kind,
+    };
+    let (kind, document) = (json::named(kind)?, entries.get("document"));
+    let takes_number = book::KINDS.iter().any(|(known, names)| *known == kind && !names.is_empty());
+    (takes_number && !document.is_empty() && entries.get("missing").is_empty()).then(|| {
+        match book::given_number(kind, document) {
+            Some((number, year)) => localize(m::ReviewOwnNumber { number: format!("{number}/{year}") }),
+            None => localize(m::REVIEW_NEXT_NUMBER),
+        }
+    })
 }
 
 /// Says what the registry's rules do not check for an event, although a clerk would expect it.
 fn limit(form: &Form, entries: &FormData) -> Option<String> {
     match form.kind.as_str() {
+        "birth" => Some(localize(m::REVIEW_BIRTH_LIMIT)),
         "marriage" => Some(localize(m::REVIEW_MARRIAGE_LIMIT)),
         "divorce" => Some(localize(m::REVIEW_DIVORCE_LIMIT)),
         "correct" if !entries.get("born").is_empty() => Some(localize(m::REVIEW_BIRTH_DATE_LIMIT)),
@@ -161,4 +181,18 @@ async fn spouse(client: &Client, named: Option<&Named>) -> Option<String> {
         return stated.into_iter().find(|text| !text.is_empty()).cloned();
     };
     Some(format!("{} ({})", spouse.label(), people::key(&spouse.person.personal_id, uid)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clerk_is_told_which_number_a_document_gives() {
+        let told = |kind, form: &str| own_number(&Form::of(kind).unwrap(), &FormData::read(form.as_bytes()));
+        assert!(told("birth", "document=GKS+25/2026").unwrap().starts_with("25/2026"));
+        assert!(told("birth", "document=25").unwrap().contains("next number"));
+        assert_eq!(told("death", "document=25/2026&missing=true"), None);
+        assert_eq!(told("move", "document=25/2026"), None);
+    }
 }

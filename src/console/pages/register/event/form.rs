@@ -147,7 +147,14 @@ impl Sheet<'_> {
                     // The Enter key activates the first button.
                     button.skip name=".do" value="check" tabindex="-1" aria-hidden="true" {}
                     @for (legend, fields) in &groups {
-                        fieldset { legend { (tr(*legend)) } (self.group(fields, mistakes)) }
+                        // A newborn usually inherits these values.
+                        @if self.form.kind == "birth" && fields.iter().any(|field| field.name == "home") {
+                            details open[!mistakes.is_empty() || fields.iter().any(|field| !self.entries.get(&field.name).is_empty())] {
+                                summary { (tr(*legend)) } (self.group(fields, mistakes))
+                            }
+                        } @else {
+                            fieldset { legend { (tr(*legend)) } (self.group(fields, mistakes)) }
+                        }
                     }
                     (self.context.fields(false, mistakes))
                     p.actions {
@@ -180,6 +187,9 @@ impl Sheet<'_> {
         let found = match field.input {
             Input::Person => self.found.get(&field.name, row).map(|found| person(found, &pick)),
             Input::Address => Some(place(text.trim(), &pick)),
+            _ if self.form.kind == "birth" && field.name == "place" && !self.entries.has("place") => {
+                return field::shown(field, row, &self.context.commune(), mistakes);
+            }
             _ => return field::shown(field, row, text, mistakes),
         };
         let below = html! {

@@ -148,7 +148,7 @@ pub async fn submit(
     mut entries: FormData,
 ) -> Response {
     let Some(form) = reader.write(|| Form::of(&kind)) else { return console.not_found(&reader) };
-    console.last_officer.take_from(&mut entries);
+    console.user.take_from(&mut entries);
     let mut key = entries.get(ORIGIN).to_owned();
     let (visit, mut focus) = (console.visits.get(&key, &path(&kind)), String::new());
     if entries.get(".do") == "record" {
@@ -216,7 +216,7 @@ pub async fn show_form(Path(kind): Path<String>, uri: Uri, page: VisitRequest) -
     if uri.query().is_some_and(|query| query.contains(OUTDATED)) {
         return render(&page, &form, || outdated(&step.url(&kind, key)));
     }
-    let context = console.last_officer.complete(entries, &console.client);
+    let context = console.user.complete(entries, &console.client);
     let found = lookup::find(&console.client, &context, &form, entries).await;
     let conflict = Conflict::read(&context.client(&console.client), entries, &found).await;
     let sheet = Sheet { form: &form, entries, context: &context, found: &found };
@@ -237,7 +237,12 @@ pub async fn show_review(Path(kind): Path<String>, page: VisitRequest) -> Respon
     };
     match &page.visit.results.event {
         step @ (Step::Reviewed(review) | Step::Unknown(review, _) | Step::Recorded(review, _)) => {
-            render(&page, &form, || review.render(&form, &page.key, step))
+            render(&page, &form, || {
+                html! {
+                    (review.render(&form, &page.key, step))
+                    p.actions { button.link type="button" data-print { (tr(m::EXTRACT_PRINT)) } }
+                }
+            })
         }
         step => Redirect::to(&step.url(&kind, &page.key)).into_response(),
     }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use dancu_client::{Client, ClientError, request_id};
 use dancu_forms::{Form, Inherited};
 use dancu_proto::registry::{
-    ChangeRequest, ChangeRequestResponse, Consistency, ReadOptions, RequestContext, WriteResponse, Written,
+    ChangeRequest, ChangeRequestResponse, CivilAct, Consistency, ReadOptions, RequestContext, WriteResponse,
+    Written,
 };
 use dancu_ui::language::{localize, tr};
 use dancu_ui::{requests, time};
@@ -15,8 +16,8 @@ use super::review::Review;
 use super::{Step, path};
 use crate::pages::problem;
 use crate::pages::register::context::Context;
-use crate::pages::register::people::{self, Named, People};
-use crate::pages::register::{PERSON, TAB, desk};
+use crate::pages::register::people::{self, People};
+use crate::pages::register::{EXTRACT, PERSON, TAB, desk};
 use crate::{Console, m};
 
 /// An event that has been recorded.
@@ -27,6 +28,8 @@ pub struct Recorded {
     /// The people whose records changed.
     people: People,
     inherited: Option<Inherited>,
+    /// Its entry in the register book.
+    act: Option<CivilAct>,
 }
 
 /// Sends the event, and returns its next step. `is_retry` is whether an earlier attempt may have recorded it.
@@ -43,9 +46,6 @@ pub async fn send(console: &Console, review: Arc<Review>, is_retry: bool) -> Ste
     .await
     {
         Ok(response) => {
-            if let Some(written) = response.written.as_ref().filter(|written| written.changed) {
-                console.journal.add(&review.change.write(), written.person_uid);
-            }
             let recorded = Recorded::read(&client, &review, response).await;
             return Step::Recorded(review, Arc::new(recorded));
         }
@@ -68,14 +68,27 @@ impl Recorded {
     async fn read(client: &Client, review: &Review, response: ChangeRequestResponse) -> Self {
         let ChangeRequestResponse { meta, request, written } = response;
         let Some(written) = written else {
-            return Self { written: Written::default(), request, people: People::new(), inherited: None };
+            return Self {
+                written: Written::default(),
+                request,
+                people: People::new(),
+                inherited: None,
+                act: None,
+            };
         };
         let response = WriteResponse { meta, written: Some(written.clone()) };
         let revision = response.meta.as_ref().map_or(0, |meta| meta.revision);
         let options =
             ReadOptions { consistency: Consistency::AtLeast.into(), revision, ..ReadOptions::default() };
         let people = people::by_uid(client, uids(&written).collect(), options).await;
-        Self { written, request, people, inherited: Inherited::read(client, &review.change, &response).await }
+        let act = desk::book::entry_of(client, &review.context, &written).await;
+        Self {
+            written,
+            request,
+            people,
+            act,
+            inherited: Inherited::read(client, &review.change, &response).await,
+        }
     }
 
     /// Renders the result page.
@@ -87,6 +100,7 @@ impl Recorded {
         html! {
             div.finding.good role="status" {
                 strong { (tr(if written.changed { m::EVENT_RECORDED } else { m::EVENT_UNCHANGED })) }
+                (desk::book::numbered(self.act.as_ref()))
                 @if !written.new_personal_id.is_empty() {
                     p { (tr(m::EVENT_NEW_PERSONAL_ID)) " " span.figure { (written.new_personal_id) } }
                 }
@@ -100,16 +114,11 @@ impl Recorded {
             form.card.column method="post" action=(PERSON) {
                 (context.hidden())
                 h2 { (tr(m::EVENT_RECORDS)) }
-                @for uid in uids(written) {
-                    @let named: Option<&Named> = self.people.get(&uid);
-                    p {
-                        button.link name="key" value={ "uid=" (uid) } {
-                            (named.map_or_else(|| localize(m::RecordByUid { uid }), |it| people::display_name(&it.person)))
-                        }
-                        @if let Some(named) = named { (people::badge(named.standing)) }
-                    }
-                }
+                @for uid in uids(written) { p { (people::link(&self.people, uid)) } }
                 p.actions {
+                    @if self.people.contains_key(&written.person_uid) {
+                        button formaction=(EXTRACT) name="key" value={ "uid=" (written.person_uid) } { (tr(m::EXTRACT_TITLE)) }
+                    }
                     a.button.second href=(path(kind)) { (tr(m::EVENT_ANOTHER)) }
                     a.button.second href=(TAB.path) { (tr(m::SEARCH_TITLE)) }
                 }

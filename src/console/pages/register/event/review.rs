@@ -59,7 +59,7 @@ pub enum Verdict {
 
 /// Validates a form and applies the registry's rules to it. Returns the event's next step.
 pub async fn check(console: &Console, form: &Form, entries: &FormData) -> Step {
-    let context = console.last_officer.complete(entries, &console.client);
+    let context = console.user.complete(entries, &console.client);
     let found = lookup::numbered(&console.client, &context, form, entries).await;
     let Ok(change) = (Sheet { form, entries, context: &context, found: &found }).change() else {
         return Step::Invalid(None);
@@ -95,6 +95,10 @@ pub async fn check(console: &Console, form: &Form, entries: &FormData) -> Step {
         }
     };
     review.findings = Findings::read(&client, form, entries, &review.found, !review.changes.is_empty()).await;
+    if let Some(uid) = review.duplicate {
+        review.findings.hides_duplicate =
+            people::by_uid(&client, [uid].into(), Default::default()).await.is_empty();
+    }
     Step::Reviewed(Arc::new(review))
 }
 
@@ -218,7 +222,9 @@ impl Review {
                         }
                     }
                 }
-                @if let Some(uid) = self.duplicate {
+                @if self.findings.hides_duplicate {
+                    p { strong { (tr(m::REVIEW_HIDDEN_DUPLICATE)) } }
+                } @else if let Some(uid) = self.duplicate {
                     form.actions method="post" action=(PERSON) {
                         (self.context.hidden())
                         button.second name="key" value={ "uid=" (uid) } { (tr(m::EVENT_SHOW_DUPLICATE)) }

@@ -97,7 +97,7 @@ async fn related_fields_share_a_fieldset() {
     {
         let page = form_page(kind, "", &Matches::default());
         let has_both = |set: &str| together.iter().all(|name| set.contains(&format!("name=\"{name}\"")));
-        let set = page.split("<fieldset").find(|set| has_both(set)).unwrap();
+        let set = page.split("fieldset").find(|set| has_both(set)).unwrap();
         assert_eq!(set.matches("<input").count(), 2, "{set}");
     }
 }

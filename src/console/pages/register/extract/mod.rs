@@ -18,8 +18,8 @@ use dancu_client::{Client, ClientError, receipt_text};
 use dancu_forms::{Field, Input, Mistake};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AttestedAnswer, ErrorReason, HouseholdMember, Person, PersonField, PersonKey, ReadOptions, Receipt,
-    ReceiptVerdict, RelationKind, ResponseMeta, Standing,
+    AttestedAnswer, CivilAct, ErrorReason, HouseholdMember, Person, PersonField, PersonKey, ReadOptions,
+    Receipt, ReceiptVerdict, RelationKind, ResponseMeta, Standing, WriteKind,
 };
 use dancu_runtime::machine::now_ms;
 use dancu_ui::json;
@@ -28,7 +28,7 @@ use maud::{Markup, html};
 
 use super::context::PersonRequest;
 use super::permitted::{self, Record};
-use super::{EXTRACT, PAPER, field, people, relatives};
+use super::{EXTRACT, PAPER, desk, field, people, relatives};
 use crate::m;
 use crate::pages::entries::hidden;
 use crate::pages::problem::with_timeout;
@@ -135,6 +135,8 @@ pub struct Extract {
     agency: String,
     officer: String,
     issued_ms: u64,
+    /// The entry in a register book, which no receipt attests.
+    act: Option<CivilAct>,
     /// The fields that this kind of extract would show if the agency could read them.
     withheld: Vec<PersonField>,
     /// The first section is about the person or the household.
@@ -172,8 +174,10 @@ struct Proof {
 
 /// Shows the form that requests an extract.
 pub async fn show_form(request: PersonRequest) -> Response {
-    let read = request.read(permitted::read).await;
-    request.result((EXTRACT, m::EXTRACT_TITLE), read.as_ref(), |record| form(&request, record, &[]))
+    let read = super::record::read(&request).await.map(|(record, _)| record);
+    request.result((EXTRACT, m::EXTRACT_TITLE), read.as_ref(), |record| {
+        html! { (super::record::open_requests(&request.context, record)) (form(&request, record, &[])) }
+    })
 }
 
 /// Shows an extract, which is issued when its page is first requested.
@@ -224,15 +228,17 @@ fn requested(request: &PersonRequest, person: &Person) -> Result<&'static Kind, 
 }
 
 fn form(request: &PersonRequest, record: &Record, mistakes: &[Mistake]) -> Markup {
-    let Record { answer, withheld } = record;
+    let Record { answer, withheld, .. } = record;
     let VisitRequest { console, key, visit, .. } = &request.page;
     let (person, typed) = (answer.person.clone().unwrap_or_default(), visit.typed());
     let mistakes = if visit.edited.is_some() { &[] } else { mistakes };
     let office = field::own("office", tr(m::EXTRACT_OFFICE), tr(m::EXTRACT_OFFICE_HELP), Input::Text);
     let fields =
         [field::own("kind", tr(m::EXTRACT_KIND), "", Input::Text), Field { required: true, ..office }];
-    let office =
-        if typed.has("office") { typed.get("office").to_owned() } else { console.office.lock().clone() };
+    let last = Some(console.office.lock().clone()).filter(|name| !name.is_empty());
+    let usual =
+        last.or_else(|| request.context.office.as_ref().map(|it| it.agency.name.clone())).unwrap_or_default();
+    let office = if typed.has("office") { typed.get("office") } else { &usual };
     let chosen = kinds(&person).position(|kind| kind.name == typed.get("kind")).unwrap_or(0);
     html! {
         (request.back_to_record())
@@ -252,7 +258,7 @@ fn form(request: &PersonRequest, record: &Record, mistakes: &[Mistake]) -> Marku
                 }
             }
             (permitted::notice(withheld.iter().copied().map(json::word)))
-            (field::shown(&fields[1], 0, &office, mistakes))
+            (field::shown(&fields[1], 0, office, mistakes))
             p.actions { button { (tr(m::EXTRACT_ISSUE)) } }
         }
     }
@@ -289,9 +295,11 @@ async fn issue(
             Err(error) => return Err(error),
         }
     }
+    let act = entry(request, kind, person).await;
     let attested = sections.first().and_then(|section| section.proof.as_ref()).map(|proof| &proof.attested);
     Ok(Extract {
         title: kind.title,
+        act,
         office: request.page.visit.entries.get("office").to_owned(),
         agency: request.client().options().agency_id.clone(),
         officer: request.context.officer(),
@@ -299,6 +307,16 @@ async fn issue(
         withheld: wanted.filter(|field| kind.name != HOUSEHOLD && withheld.contains(field)).collect(),
         sections,
     })
+}
+
+/// The entry of the birth, the death or the present marriage that an extract is about.
+async fn entry(request: &PersonRequest, kind: &Kind, person: &Person) -> Option<CivilAct> {
+    let kind: WriteKind = json::named(kind.name)?;
+    let is_present = |act: &CivilAct| {
+        person.relations.iter().any(|it| it.kind() == RelationKind::Spouse && it.since == act.on)
+    };
+    let mut acts = desk::book::of_person(&request.client(), &request.context, person.uid).await.into_iter();
+    acts.find(|act| act.kind() == kind && !act.annulled && (kind != WriteKind::Marriage || is_present(act)))
 }
 
 /// Reads fields of a person, with a receipt if one can be had.

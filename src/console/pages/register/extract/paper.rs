@@ -4,7 +4,7 @@ use dancu_domain::matching::full_name;
 use dancu_proto::registry::{HouseholdMember, Person, Standing};
 use dancu_ui::json::{self, Fields as _};
 use dancu_ui::language::{localize, tr};
-use dancu_ui::{time, words};
+use dancu_ui::{book, time, words};
 use maud::{Markup, html};
 use serde_json::Value;
 
@@ -40,6 +40,10 @@ pub fn render(extract: &Extract, key: &str) -> Markup {
                 div { strong { (tr(m::EXTRACT_COUNTRY)) } div { (tr(m::EXTRACT_MOTTO)) } }
             }
             h2.title { (tr(extract.title)) }
+            @if let Some(act) = &extract.act {
+                @let office = if act.agency_name.is_empty() { &act.agency_id } else { &act.agency_name };
+                p { (localize(m::ExtractAct { number: book::number(act), office })) }
+            }
             @for (number, section) in numbered { (section.render(number, &people)) }
             (permitted::notice(extract.withheld.iter().copied().map(json::word)))
             div.seal {
@@ -144,6 +148,7 @@ fn household(number: &str, members: &[HouseholdMember]) -> Markup {
                 }
             } } }
         }
+        p { strong { (tr(m::HOUSEHOLD_SCOPE)) } }
     }
 }
 
@@ -161,6 +166,7 @@ mod tests {
         let proof = receipt.map(|text| Proof { text, attested });
         let meta = ResponseMeta { revision: 41, ..ResponseMeta::default() };
         Extract {
+            act: None,
             title: m::EXTRACT_PERSONAL,
             office: "UBND phường Hoàn Kiếm".to_owned(),
             agency: "01".to_owned(),

@@ -3,9 +3,11 @@
 //! | file | responsibility |
 //! |---|---|
 //! | `mod.rs` | the gRPC methods, which choose the revision to count at and decide whether the caller may get exact counts |
+//! | `book.rs` | counts a commune's events in its register book |
 //! | `counting.rs` | runs counts in the background and caches their results |
 //! | `scan.rs` | reads the records and changes for a count |
 
+mod book;
 mod counting;
 mod scan;
 
@@ -97,12 +99,16 @@ async fn events(call: &Lookup, asked: CountEventsRequest) -> Result<CountEventsR
     if as_of.is_none() && matches!(figures, Figures::Large(_)) {
         (view, as_of) = (view.at_instant(present.start_ms())?, Some(present));
     }
-    let by = Grouping::new(&asked.by, options.unit_edition(), Subject::Events, &figures)?;
     let answer = CountEventsResponse {
         meta: Some(call.meta_of_read(&view, 0)),
         registered_before_ms: as_of.map_or(now, Month::start_ms),
         ..CountEventsResponse::default()
     };
+    if book::is_of_communes(&figures) {
+        let counts = book::count(call, view, &asked.by, first..=last).await?;
+        return Ok(CountEventsResponse { counts, from_register_book: true, ..answer });
+    }
+    let by = Grouping::new(&asked.by, options.unit_edition(), Subject::Events, &figures)?;
     let is_included = |month: &Month| Some(*month) != as_of && month.since(last) <= REVISED_FOR_MONTHS;
     let (view, months) = (Arc::new(view), first.until(present).take_while(is_included).collect());
     let recorded = match call.shared.counting.events(view.clone(), months).await? {

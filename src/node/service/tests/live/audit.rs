@@ -48,7 +48,8 @@ const LOOKUPS: [&str; 25] = [
 
 /// The methods that read the audit trail, verify receipts, count people or list requests. They are audited too, and some of them succeed
 /// with an empty request.
-const TRAIL: [&str; 9] = [
+const TRAIL: [&str; 10] = [
+    "Office/ListActs",
     "ChangeRequests/ListChangeRequests",
     "Statistics/CountPopulation",
     "Verification/VerifyReceipt",
@@ -100,11 +101,12 @@ const WRITES: [&str; 35] = [
 ];
 
 /// The methods that read no person's record.
-const OTHERS: [&str; 7] = [
+const OTHERS: [&str; 8] = [
     "AdminUnits/ConvertUnit",
     "AdminUnits/GetUnit",
     "ChangeFeed/ListFeeds",
     "DataAccess/ListAttributeSets",
+    "Office/DescribeCaller",
     "Policy/Explain",
     "Policy/ReadPolicies",
     "UinManagement/CheckUinStructure",

@@ -11,6 +11,7 @@ mod past;
 mod protection;
 pub(super) mod questions;
 mod search;
+mod sign_in;
 mod subscriptions;
 mod tokens;
 mod types;

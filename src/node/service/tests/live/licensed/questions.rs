@@ -82,6 +82,8 @@ fn reads(of: &About) -> Vec<Question> {
         ("Audit/DiscloseAccesses", DiscloseAccessesRequest { context: fresh(), key: key(), ..Default::default() }.encode_to_vec()),
         ("ChangeFeed/Follow", FollowRequest { context: fresh(), feed: "tax".into(), cursor: None }.encode_to_vec()),
         ("Policy/Explain", Vec::new()),
+        ("Office/DescribeCaller", Vec::new()),
+        ("Office/ListActs", ListActsRequest { context: fresh(), person: key(), ..Default::default() }.encode_to_vec()),
         ("Statistics/CountPopulation", CountPopulationRequest { context: fresh(), exact: true, ..Default::default() }.encode_to_vec()),
         ("Statistics/CountPopulation", count(ReadOptions::default()).encode_to_vec()),
         ("Statistics/CountPopulation", count(ReadOptions { consistency: Consistency::AsOf.into(), revision: of.revision, ..Default::default() }).encode_to_vec()),

@@ -1,0 +1,15 @@
+hosted-sign-in = Sign in
+hosted-sign-out = Sign out
+hosted-signed-out = You are signed out
+hosted-provider-sign-out = On a shared computer, also sign out of the single sign-on.
+hosted-form-dropped = Your sign-in had expired, so the form was not sent and nothing was recorded.
+hosted-revoked = The registry no longer accepts this sign-in. Nothing was done.
+hosted-failed = The sign-in failed
+hosted-foreign-attempt = This sign-in was begun in another browser, or before the console was restarted.
+hosted-provider-failed = The single sign-on did not confirm who you are ({ $cause }).
+hosted-refused = { $cause }. Tell your administrator that your account is { $account }.
+hosted-no-registry = The registry does not respond. Try again later.
+hosted-full = Too many officers are signed in. Try again later.
+hosted-unreachable = The console cannot be reached. Check your connection, and reload the page.
+hosted-new-key = Tell your administrator: the single sign-on has a new key that the registry does not know yet. Signing in may stop working.
+hosted-idle = This page was hidden because it was not used. Continue

@@ -1,0 +1,15 @@
+hosted-sign-in = Đăng nhập
+hosted-sign-out = Đăng xuất
+hosted-signed-out = Bạn đã đăng xuất
+hosted-provider-sign-out = Nếu dùng chung máy tính, hãy đăng xuất cả ở hệ thống đăng nhập một lần.
+hosted-form-dropped = Phiên đăng nhập đã hết hạn, nên biểu mẫu chưa được gửi và chưa có gì được ghi.
+hosted-revoked = Hệ thống không còn chấp nhận phiên đăng nhập này. Chưa có gì được thực hiện.
+hosted-failed = Đăng nhập không thành công
+hosted-foreign-attempt = Lần đăng nhập này được bắt đầu ở trình duyệt khác, hoặc trước khi bảng điều khiển khởi động lại.
+hosted-provider-failed = Hệ thống đăng nhập một lần không xác nhận được bạn ({ $cause }).
+hosted-refused = { $cause }. Hãy báo cho quản trị viên rằng tài khoản của bạn là { $account }.
+hosted-no-registry = Cơ sở dữ liệu không phản hồi. Hãy thử lại sau.
+hosted-full = Đang có quá nhiều cán bộ đăng nhập. Hãy thử lại sau.
+hosted-unreachable = Không kết nối được với bảng điều khiển. Hãy kiểm tra mạng rồi tải lại trang.
+hosted-new-key = Hãy báo cho quản trị viên: hệ thống đăng nhập một lần có khóa mới chưa được đăng ký. Việc đăng nhập có thể bị gián đoạn.
+hosted-idle = Trang này đã được ẩn vì lâu không dùng. Tiếp tục

@@ -1,0 +1,184 @@
+//! The office's register book: today's entries, the book of a kind and a year with a commune's monthly counts, and the number of one act.
+
+use axum::response::Response;
+use dancu_client::{Client, ClientError};
+use dancu_domain::book::KINDS;
+use dancu_proto::registry::person_key::Key;
+use dancu_proto::registry::{
+    CivilAct, CountEventsRequest, ListActsRequest, Operation, PartialDate, PopulationEvent, ReadOptions,
+    StatisticsGroup, WriteKind, Written,
+};
+use dancu_ui::audit::writes::kind_name;
+use dancu_ui::json::{named, word};
+use dancu_ui::language::{localize, tr};
+use dancu_ui::{book, time};
+use maud::{Markup, html};
+
+use super::{BOOK, Desk, FIRST_ROWS, ROWS, name};
+use crate::m;
+use crate::pages::entries::hidden;
+use crate::pages::problem::with_timeout;
+use crate::pages::register::context::Context;
+use crate::pages::register::{PERSON, people};
+use crate::pages::visits::VisitRequest;
+use crate::pages::{headings, table};
+
+/// Shows a page of a book, or of today's entries if the form names no kind.
+pub(super) async fn show(page: VisitRequest) -> Response {
+    let desk = Desk::of(page);
+    let (Desk { client, context, .. }, entries, this_year) =
+        (&desk, &desk.page.visit.entries, time::today().year);
+    let kind = named::<WriteKind>(entries.get("kind"));
+    let year = entries.get("year").parse().unwrap_or(this_year).clamp(1900, this_year);
+    let body = async {
+        let page =
+            ListActsRequest { limit: ROWS, after: entries.get(".after").to_owned(), ..Default::default() };
+        let page = match kind {
+            Some(kind) => ListActsRequest { kind: kind.into(), year, ..page },
+            None => ListActsRequest { since_ms: time::midnight(), ..page },
+        };
+        let card = card(client, context, page).await?;
+        let has_counts = kind.is_some()
+            && year >= 1970
+            && !context.commune().is_empty()
+            && context.may(Operation::Statistics);
+        let counts = if has_counts {
+            monthly(client, year).await?
+        } else {
+            html! {}
+        };
+        Ok(html! {
+            form.choice method="post" action=(BOOK) {
+                (context.hidden())
+                label { (tr(m::BOOK_TITLE)) select name="kind" {
+                    option value="" { (tr(m::DESK_RECORDED)) }
+                    @for (it, _) in KINDS { option value=(word(it)) selected[Some(it) == kind] { (tr(kind_name(it))) } }
+                } }
+                label { (tr(m::BOOK_YEAR)) input type="number" name="year" min="1900" max=(this_year) value=(year); }
+                button { (tr(m::POPULATION_SHOW)) }
+            }
+            (card.unwrap_or_else(|| html! { p.card { (tr(m::BOOK_EMPTY)) } }))
+            (counts)
+            p.quiet.small { (tr(m::BOOK_SCOPE)) }
+        })
+    };
+    desk.render(m::BOOK_TITLE, body).await
+}
+
+/// Reads and renders the newest entries of today.
+pub(super) async fn today(client: &Client, context: &Context) -> Result<Option<Markup>, ClientError> {
+    card(
+        client,
+        context,
+        ListActsRequest { since_ms: time::midnight(), limit: FIRST_ROWS, ..Default::default() },
+    )
+    .await
+}
+
+async fn card(
+    client: &Client,
+    context: &Context,
+    asked: ListActsRequest,
+) -> Result<Option<Markup>, ClientError> {
+    let (kind, year) = (asked.kind(), asked.year);
+    let page = client.list_acts(asked).await?;
+    let people = people::by_uid(
+        client,
+        page.acts.iter().flat_map(|act| act.person_uids.clone()).collect(),
+        ReadOptions::default(),
+    )
+    .await;
+    let title =
+        if year == 0 { localize(m::DESK_RECORDED) } else { format!("{} {year}", tr(kind_name(kind))) };
+    Ok((!page.acts.is_empty()).then(|| html! {
+        form.card method="post" action=(PERSON) {
+            (context.hidden())
+            h2.sentence { (title) }
+            (table(&title, "worded stacked", headings("", &book::COLUMNS), html! {
+                @for act in &page.acts { tr {
+                    @let [number, nobody, rest @ ..] = book::row(act, |_| String::new());
+                    th.bad[act.annulled || act.duplicate] scope="row" { (number) }
+                    td {
+                        @for uid in &act.person_uids { div { button.link name="key" value={ "uid=" (uid) } { (name(&people, *uid)) } } }
+                        @if act.person_uids.is_empty() { span.quiet { (nobody) } }
+                    }
+                    @for (column, cell) in book::COLUMNS[2..].iter().zip(rest) { td.sentence data-name=(tr(*column)) { (cell) } }
+                } }
+            }))
+            @if !page.next_after.is_empty() {
+                @if year != 0 { (hidden("kind", word(kind))) (hidden("year", &year.to_string())) }
+                p.actions { button.second formaction=(BOOK) name=".after" value=(page.next_after) { (tr(m::DESK_NEXT)) } }
+            }
+        }
+    }))
+}
+
+/// Reads and renders a commune's counts for the months of a year.
+async fn monthly(client: &Client, year: u32) -> Result<Markup, ClientError> {
+    let last = if year == time::today().year { time::today().month } else { 12 };
+    let date = |month| Some(PartialDate { year, month, day: 0 });
+    let by = vec![StatisticsGroup::Month.into()];
+    let counts = client
+        .count_events(CountEventsRequest {
+            from: date(1),
+            until: date(last),
+            by,
+            exact: true,
+            ..Default::default()
+        })
+        .await?
+        .counts;
+    let of = |event, month| {
+        counts.iter().find(|it| it.event() == event && it.month == date(month)).map_or(0, |it| it.people)
+    };
+    let events = [
+        (PopulationEvent::Birth, m::BOOK_BIRTHS),
+        (PopulationEvent::Death, m::BOOK_DEATHS),
+        (PopulationEvent::Marriage, m::BOOK_SPOUSES),
+    ];
+    let title = localize(m::BookMonthly { year: year.to_string() });
+    Ok(html! {
+        section.card {
+            h2 { (title) }
+            (table(&title, "", html! { td {} @for month in 1..=last { th.number scope="col" { (month) } } }, html! {
+                @for (event, label) in events { tr {
+                    th scope="row" { (tr(label)) }
+                    @for month in 1..=last { td.number { (of(event, month)) } }
+                } }
+            }))
+        }
+    })
+}
+
+/// A person's entries in all books, newest first; none if they cannot be read.
+pub async fn of_person(client: &Client, context: &Context, uid: u64) -> Vec<CivilAct> {
+    if !context.may(Operation::History) {
+        return Vec::new();
+    }
+    let asked = ListActsRequest { person: Some(Key::PersonUid(uid).into()), ..Default::default() };
+    with_timeout(client.list_acts(asked)).await.unwrap_or_default().acts
+}
+
+/// The entry that a write has added. If its person lives elsewhere, it is among the office's newest.
+pub async fn entry_of(client: &Client, context: &Context, written: &Written) -> Option<CivilAct> {
+    if !written.changed || !context.may(Operation::History) {
+        return None;
+    }
+    for person in [Some(Key::PersonUid(written.person_uid).into()), None] {
+        if let Ok(page) = with_timeout(client.list_acts(ListActsRequest {
+            person,
+            limit: FIRST_ROWS,
+            ..Default::default()
+        }))
+        .await
+        {
+            return page.acts.into_iter().find(|act| act.revision == written.record_revision);
+        }
+    }
+    None
+}
+
+/// Renders the number of an act that has just been recorded.
+pub fn numbered(act: Option<&CivilAct>) -> Markup {
+    html! { @if let Some(act) = act { p { (tr(m::BOOK_NUMBER)) " " span.figure { (book::number(act)) } } } }
+}

@@ -1,0 +1,125 @@
+//! The Office service: the description of the caller, and its register book.
+
+use dancu_domain::book::{self, Index};
+use dancu_domain::policy::{Licence, officers};
+use dancu_domain::{level, requests};
+use dancu_messages::api;
+use dancu_proto::registry::{
+    AccessPolicy, Agency, AgencyOfficer, DescribeCallerRequest, DescribeCallerResponse, ListActsRequest,
+    ListActsResponse, Operation,
+};
+use dancu_runtime::tls::Principal;
+use tonic::Status;
+
+use crate::service::call::Call;
+use crate::service::caller::Caller;
+use crate::service::lookup::Lookup;
+use crate::service::read::{LicensedView, valid_key};
+use crate::service::status;
+
+/// The default and the maximum number of entries on a page.
+const PAGE: (usize, usize) = (50, 200);
+
+service! {
+    registry::office_server::Office;
+    call describe_caller(DescribeCallerRequest) -> DescribeCallerResponse = describe;
+    read list_acts(ListActsRequest) -> ListActsResponse = list;
+}
+
+async fn describe(call: &Call, _: DescribeCallerRequest) -> Result<DescribeCallerResponse, Status> {
+    let all = call.shared.node.policies()?;
+    let Caller::Known(Principal::Agency(id)) = call.caller() else {
+        return Ok(DescribeCallerResponse::default());
+    };
+    let officer = call.connection.officer.as_ref().map(|it| AgencyOfficer {
+        subject: String::new(),
+        id: it.id.to_string(),
+        name: it.name.to_string(),
+        role: it.role.to_string(),
+    });
+    let applies = |policy: &&AccessPolicy| match &officer {
+        Some(officer) => policy.roles.is_empty() || policy.roles.contains(&officer.role),
+        None => policy.roles.is_empty() && !officers::requires_officer(policy),
+    };
+    let names = all.agency(id).into_iter().flat_map(|agency| &agency.policies);
+    let policies: Vec<_> = names
+        .filter_map(|name| all.policies().find(|it| it.name == *name))
+        .filter(applies)
+        .cloned()
+        .collect();
+    let agency = all.agency(id).map(|agency| Agency {
+        agency_id: agency.agency_id.clone(),
+        name: agency.name.clone(),
+        policies: policies.iter().map(|policy| policy.name.clone()).collect(),
+        provinces: agency.provinces.clone(),
+        communes: agency.communes.clone(),
+        suspended: agency.suspended,
+        ..Agency::default()
+    });
+    Ok(DescribeCallerResponse { agency, policies, officer, issuer: all.issuer_of(id).cloned() })
+}
+
+async fn list(call: &Lookup, mut asked: ListActsRequest) -> Result<ListActsResponse, Status> {
+    requests::check_id(&asked.after, "after", 0)?;
+    let limit = super::page_size(asked.limit, PAGE)?;
+    let is_book = asked.year != 0 && book::KINDS.iter().any(|(kind, _)| *kind == asked.kind());
+    let selections = [is_book, asked.since_ms != 0, asked.person.is_some()];
+    if selections.into_iter().filter(|it| *it).count() > 1 || (!is_book && (asked.kind, asked.year) != (0, 0))
+    {
+        return Err(status::invalid("kind", api::BOOK_SELECTION));
+    }
+    asked.person = asked.person.map(|key| valid_key(Some(key), "person")).transpose()?;
+    let view = call
+        .read(None, |licence: &Licence| {
+            licence.may(Operation::History, "").and_then(|()| licence.may_read_whole())
+        })
+        .await?;
+    view.require_level(level::VERSION_6)?;
+    let (meta, office) = (Some(call.meta_of_read(&view, 0)), call.agency_id().to_owned());
+    Ok(ListActsResponse { meta, ..call.run_batch(move || page(&view, &office, &asked, limit)).await? })
+}
+
+/// A page is full unless it is the last, and ends at an entry that is on it, so it reveals no hidden entry.
+fn page(
+    view: &LicensedView,
+    office: &str,
+    asked: &ListActsRequest,
+    limit: usize,
+) -> Result<ListActsResponse, Status> {
+    let person = asked
+        .person
+        .as_ref()
+        .map(|key| view.single_person(key, "person"))
+        .transpose()?
+        .map(|found| found.person);
+    let indexes = match &person {
+        Some(person) => {
+            view.merged_into(person)?.into_iter().chain([person.uid]).map(Index::Person).collect()
+        }
+        None if asked.year != 0 => vec![Index::Book(office, asked.kind(), asked.year)],
+        None => vec![Index::Office(office)],
+    };
+    let (mut page, mut after, mut last) = (ListActsResponse::default(), asked.after.clone(), String::new());
+    let mut audited: std::collections::BTreeSet<u64> = person.iter().map(|person| person.uid).collect();
+    loop {
+        let mut stored = view.stored_acts(&indexes, &after, limit + 1)?;
+        stored.retain(|(_, act)| act.recorded_at_ms >= asked.since_ms);
+        let Some((end, _)) = stored.last() else { return Ok(page) };
+        after.clone_from(end);
+        for (position, act) in stored {
+            let act = view.act(act)?;
+            if person.as_ref().is_some_and(|person| !act.person_uids.contains(&person.uid)) {
+                continue;
+            }
+            if page.acts.len() == limit {
+                return Ok(ListActsResponse { next_after: last, ..page });
+            }
+            act.person_uids
+                .iter()
+                .filter(|uid| audited.insert(**uid))
+                .for_each(|uid| view.record_shown_person(*uid));
+            page.acts.push(act);
+            last = position;
+        }
+    }
+}

@@ -1,0 +1,10 @@
+policy-issuer = single sign-on
+policy-officers = officers
+book-number = number
+book-kind = act
+book-people = person
+book-date = date of the event
+book-recorded = recorded
+book-annulled = annulled
+book-duplicate = number used twice
+book-no-access = no access

@@ -1,0 +1,10 @@
+policy-issuer = đăng nhập một lần
+policy-officers = cán bộ
+book-number = số
+book-kind = loại việc
+book-people = người
+book-date = ngày sự kiện
+book-recorded = thời điểm ghi
+book-annulled = đã hủy
+book-duplicate = trùng số
+book-no-access = không có quyền xem
