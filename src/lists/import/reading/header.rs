@@ -184,9 +184,7 @@ pub fn find(first: &FirstRows, known: impl Fn(&[Title]) -> usize) -> Option<Head
             whole.lines = meaning::items(own.unwrap_or_default()).into_iter().map(line).collect();
         }
         let score = known(&titles);
-        if score > best.as_ref().map_or(0, |best| best.known)
-            && !texts[begin..end].iter().any(|row| is_data(row))
-        {
+        if score > best.as_ref().map_or(0, |best| best.known) && !has_data(&texts[begin..end]) {
             let above = rows[..end].iter().map(|(_, row)| row.clone()).collect();
             let lines = rows[begin].0..=rows[end - 1].0;
             best =
@@ -197,12 +195,20 @@ pub fn find(first: &FirstRows, known: impl Fn(&[Title]) -> usize) -> Option<Head
     best
 }
 
-/// Whether a row holds a person's data. Values such as "Thường trú" and "CCCD" read like headers, and headers are shown unmasked.
-fn is_data(row: &[String]) -> bool {
+/// Whether a block has a person's data. Values such as "Thường trú" and "CCCD" read like headers, and headers are shown unmasked.
+fn has_data(block: &[Vec<String>]) -> bool {
     let is_id = |cell: &String| shapes::is_certain_id(bare(cell)) || shapes::is_id_without_zeros(bare(cell));
     // A payroll's headers "Lương cơ bản" and "01/2026" look like a person.
     let is_key = |cell: &String| !shapes::is_full_name(cell) && Meaning::of_cell(cell).is_name();
-    row.iter().any(is_id) || (shapes::is_person(row) && !row.iter().any(is_key))
+    let is_rare_name = |cell: &String| shapes::is_proper_name(cell) && Meaning::of_cell(cell).has_unknown;
+    let is_detail = |cell: &str| shapes::is_date(cell) || shapes::is_year(cell) || shapes::is_id_number(cell);
+    block.iter().any(|row| {
+        row.iter().any(is_id)
+            || (shapes::is_person(row) && !row.iter().any(is_key))
+            || (row.iter().any(|cell| is_detail(bare(cell)))
+                && row.iter().any(is_rare_name)
+                && !block.iter().flatten().any(is_key))
+    })
 }
 
 /// The header of a table in which no header is recognized: the row above the first personal id, if it has only words.

@@ -2,6 +2,9 @@
 //! missing, that the text is in a legacy encoding, or that dates have the month first. The first values of each
 //! column are kept, because they help to recognize it.
 
+use std::borrow::Cow;
+
+use dancu_domain::text::plain;
 use dancu_proto::registry::PartialDate as Date;
 use dancu_ui::Failure;
 
@@ -12,8 +15,9 @@ use super::cell::Cell;
 use super::header::{self, Header, Title};
 use super::table::Body;
 use crate::import::recognition::form::RowKind;
+use crate::import::recognition::signs::{self, Signs};
 use crate::import::recognition::strays::InRows;
-use crate::import::recognition::{deaths, doubts, shapes};
+use crate::import::recognition::{deaths, shapes};
 
 /// Values are kept of this many columns, from the left. Later columns are not recognized.
 pub const SAMPLED_COLUMNS: usize = 512;
@@ -24,6 +28,9 @@ const SAMPLE_CHARS: usize = 250;
 
 /// The number of lines of a cell that are surveyed on their own.
 const MAX_LINES: usize = 12;
+
+/// The number of other columns with which every value of a column is compared.
+const MAX_CONTAINERS: usize = 16;
 
 /// A column or, if each line of its cells holds something else, one of those lines.
 pub struct Slot<'a> {
@@ -106,10 +113,15 @@ pub struct Column {
     pub deaths: Rows,
     /// Whether a heading of the list may say that its people have left.
     pub is_below_leavers: bool,
+    pub signs: Signs,
     /// Each line of its cells on its own, if its header lists several things.
     pub lines: Vec<Column>,
     /// Its first values, each with the index of its row.
     samples: Vec<(u64, String)>,
+    /// Its position, unless it is a line.
+    position: Option<usize>,
+    /// The positions of the columns that contain each of its later values; `None` if it has only its first values.
+    containers: Option<Vec<usize>>,
 }
 
 impl Survey {
@@ -119,11 +131,9 @@ impl Survey {
     /// When they cannot be read.
     pub fn of(body: &mut Body, header: &Header, with_lines: bool) -> Result<Self, Failure> {
         let width = header.above.iter().map(Vec::len).fold(header.titles.len(), usize::max);
-        let empty = Column {
-            is_below_leavers: header.headings().any(doubts::speaks_of_leaving),
-            ..Column::default()
-        };
-        let mut survey = Self { columns: vec![empty; header.titles.len()], width, ..Self::default() };
+        let mut survey =
+            Self { columns: vec![Column::default(); header.titles.len()], width, ..Self::default() };
+        let mut has_leavers = header.headings().any(signs::speaks_of_leaving);
         let in_rows = InRows::new(header);
         let Header { roles, .. } = header;
         let first = roles.names.iter().chain(&roles.keys).next().copied().unwrap_or(0);
@@ -139,6 +149,7 @@ impl Survey {
                 // A section title has a text and perhaps a number, unlike a repeated header.
                 let is_title = cells.iter().filter(|cell| !cell.is_empty()).count() <= 2;
                 is_below_deaths |= is_title && cells.iter().any(|cell| deaths::is_in(cell.text()));
+                has_leavers |= is_title && cells.iter().any(|cell| signs::speaks_of_leaving(cell.text()));
                 survey.form_rows += 1;
                 survey.form_lines.extend((survey.form_lines.len() < SAMPLES).then_some(line));
                 survey.named_lines.extend((kind == RowKind::FormWithName).then_some(line));
@@ -160,25 +171,24 @@ impl Survey {
                 if at >= SAMPLED_COLUMNS {
                     continue;
                 }
-                column.sample(survey.people, cell);
+                column.sample(survey.people, cell, &cells);
                 let is_free = !roles.is_stated && !roles.has(at);
-                if (is_below_deaths && at == first) || (is_free && deaths::is_in(cell.text())) {
+                if (is_below_deaths && at == first)
+                    || (is_free && deaths::is_in(&column.decoded(cell.text())))
+                {
                     column.deaths.insert(survey.people);
                 }
                 if header.titles.get(at).is_some_and(|title| !title.lines.is_empty()) {
-                    for (index, text) in text::lines(&cell.shown()).take(MAX_LINES).enumerate() {
-                        column.lines.resize(column.lines.len().max(index + 1), Column::default());
-                        let part = Cell::Text(text.to_owned());
-                        column.lines[index].add(&part);
-                        column.lines[index].sample(survey.people, &part);
-                    }
+                    column.add_lines(survey.people, cell);
                 }
             }
         }
         for (at, column) in survey.columns.iter_mut().enumerate() {
+            (column.position, column.is_below_leavers) = (Some(at), has_leavers);
             let Some(legacy) = column.text.most() else { continue };
             for (row, sample) in &mut column.samples {
                 *sample = legacy.convert(sample).unwrap_or_else(|| sample.clone());
+                column.signs.add(sample);
                 if !roles.has(at) && deaths::is_in(sample) {
                     column.deaths.insert(*row);
                 }
@@ -228,21 +238,57 @@ impl Survey {
     }
 }
 
+fn contains(whole: &str, part: &str) -> bool {
+    whole.contains(part) || plain(whole).collect::<String>().contains(&plain(part).collect::<String>())
+}
+
 impl Column {
-    fn sample(&mut self, row: u64, cell: &Cell) {
+    fn add_lines(&mut self, row: u64, cell: &Cell) {
+        for (index, text) in text::lines(&cell.shown()).take(MAX_LINES).enumerate() {
+            self.lines.resize(self.lines.len().max(index + 1), Self::default());
+            let part = Cell::Text(text.to_owned());
+            self.lines[index].add(&part);
+            self.lines[index].sample(row, &part, &[]);
+        }
+    }
+
+    /// A value in Unicode, if the column so far is in a legacy encoding.
+    fn decoded<'t>(&self, value: &'t str) -> Cow<'t, str> {
+        self.text.most().and_then(|legacy| legacy.convert(value)).map_or(value.into(), Cow::Owned)
+    }
+
+    /// Examines a value. `cells` is its whole row.
+    fn sample(&mut self, row: u64, cell: &Cell, cells: &[Cell]) {
         if !matches!(cell, Cell::Text(text) if text::states_nothing(text::bare(text))) {
             self.rows.insert(row);
         }
-        if cell.is_empty() || self.samples.len() == SAMPLES {
+        if cell.is_empty() {
             return;
         }
         let shown = cell.shown();
         let value = text::bare(&shown);
         let is_missing =
             text::is_unknown(value) || (value.chars().count() > 1 && text::is_placeholder(value));
-        if !value.is_empty() && !is_missing {
-            self.samples.push((row, value.chars().take(SAMPLE_CHARS).collect()));
+        if value.is_empty() || is_missing {
+            return;
         }
+        self.signs.add(&self.decoded(value));
+        if self.samples.len() < SAMPLES {
+            self.samples.push((row, value.chars().take(SAMPLE_CHARS).collect()));
+            return;
+        }
+        let containers =
+            self.containers.get_or_insert_with(|| (0..cells.len().min(SAMPLED_COLUMNS)).collect());
+        containers.retain(|at| {
+            cells.get(*at).is_some_and(|other| !std::ptr::eq(other, cell) && contains(&other.shown(), value))
+        });
+        containers.truncate(MAX_CONTAINERS);
+    }
+
+    /// Whether every value is known to be part of another column's value in the same row.
+    pub fn is_within(&self, other: &Self) -> bool {
+        self.pairs(other).filter(|(own, other)| contains(other, own)).count() == self.samples.len()
+            && self.containers.as_ref().is_none_or(|all| other.position.is_some_and(|at| all.contains(&at)))
     }
 
     /// Its first values, without those that mean "unknown".

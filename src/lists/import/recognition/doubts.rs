@@ -4,14 +4,13 @@
 //!
 //! An import stores what it reads, so it also asks about every column that it would read by a header which it understands only in part.
 
-use dancu_domain::text;
 use dancu_ui::language::Text;
 use dancu_ui::time;
 
 use super::field::{Field, Line, Place};
 use super::meaning::{self, Meaning};
 use super::vocabulary::{Class, Kind, Part};
-use super::{Column, addresses, deaths, evidence, shapes};
+use super::{Column, addresses, deaths, shapes, signs};
 use crate::import::open::Purpose;
 use crate::import::values::words;
 use crate::m;
@@ -42,28 +41,17 @@ pub(super) fn raise(columns: &mut [Column<'_>], sampled: usize, purpose: Purpose
 
 /// The doubt about permanent residences of which one begins with the label "Tạm trú:".
 fn of_labels(column: &Column<'_>) -> Option<Text> {
-    let mut labels = column.values.samples().filter_map(|text| Some(text.split_once(':')?.0));
-    (is_home(column) && labels.any(is_temporary)).then_some(m::DOUBT_ADDRESS)
+    (is_home(column) && column.values.signs.temporary_label).then_some(m::DOUBT_ADDRESS)
 }
 
 fn is_home(column: &Column<'_>) -> bool {
     column.holds(Field::Address(Place::Permanent, Line::Detail))
 }
 
-/// Whether a text may say that people have left. As with deaths, these words decide no meaning, and cost only a question.
-pub fn speaks_of_leaving(text: &str) -> bool {
-    let spaced = format!(" {} ", meaning::words(text).join(" "));
-    [" xóa ", " xoá ", " chuyển đi ", " chuyen di "].iter().any(|phrase| spaced.contains(phrase))
-}
-
-fn is_temporary(text: &str) -> bool {
-    Meaning::of_cell(text).place == Some(Place::Temporary)
-}
-
 /// The doubt about a column that an import would store, or that may change the meaning of a stored residence.
 fn of_import(column: &Column<'_>, used: &[&Column<'_>]) -> Option<Text> {
     let header = Meaning::new(&column.title.parts);
-    let says_temporary = || column.values.samples().any(is_temporary);
+    let signs = column.values.signs;
     if column.entries().is_empty() {
         let is_about_residence = column
             .title
@@ -74,24 +62,32 @@ fn of_import(column: &Column<'_>, used: &[&Column<'_>]) -> Option<Text> {
         let is_own =
             column.values.filled > 0 && column.stated < Class::Head && used.iter().any(|it| is_home(it));
         return (is_own
-            && (says_temporary()
-                || column.values.samples().chain([column.title.own()]).any(speaks_of_leaving)
+            && (signs.temporary
+                || signs.leaving
+                || signs::speaks_of_leaving(column.title.own())
                 || (is_about_residence && !column.values.mostly(shapes::has_province))))
         .then_some(m::DOUBT_RESIDENCE);
     }
     if header.has_unknown {
         return Some(m::DOUBT_HEADER);
     }
+    // The number of a bank account can have the form of a personal id.
+    if header.is_vetoed && column.is_guessed {
+        return Some(m::DOUBT_IDS);
+    }
+    if signs.country_label && column.has(Field::Nationality) {
+        return Some(m::DOUBT_COUNTRY_LABEL);
+    }
     if header.place == Some(Place::Temporary) {
         return Some(m::DOUBT_TEMPORARY);
     }
     let is_name = column.fields().any(|field| field == Field::Name || field.is_relative());
-    if is_name && column.values.samples().any(|name| evidence::without_honorific(name).is_some()) {
+    if is_name && signs.honorific {
         return Some(m::DOUBT_HONORIFIC);
     }
     let is_bare = || used.iter().all(|it| !is_home(it) || it.meaning.place.is_none());
     let is_first = used.iter().find(|it| is_home(it)).is_some_and(|first| first.index == column.index);
-    ((is_first && (is_bare() || column.values.is_below_leavers)) || (is_home(column) && says_temporary()))
+    ((is_first && (is_bare() || column.values.is_below_leavers)) || (is_home(column) && signs.temporary))
         .then_some(m::DOUBT_ADDRESS)
 }
 
@@ -123,7 +119,11 @@ fn of_header(column: &Column<'_>, used: &[&Column<'_>], purpose: Purpose) -> Opt
         Kind::Address if why == m::INFERRED_NO_PROVINCE => {
             // "Thường trú" may also have tick marks, and a bare "Địa chỉ" only hamlets.
             let is_residence = column.meaning.place.is_some_and(Place::is_residence);
-            let is_address = |text: &str| (is_residence && text.contains(' ')) || shapes::has_province(text);
+            let is_address = |text: &str| {
+                (is_residence && text.contains(' '))
+                    || (column.meaning.place.is_none() && text.contains(','))
+                    || shapes::has_province(text)
+            };
             let part = column.meaning.part;
             (part == Some(Part::Commune) || (part != Some(Part::Hamlet) && values.samples().any(is_address)))
                 && lacks(used, Field::Address(column.meaning.place.unwrap_or(addresses::USUAL), Line::Detail))
@@ -142,13 +142,9 @@ fn of_header(column: &Column<'_>, used: &[&Column<'_>], purpose: Purpose) -> Opt
 
 /// Whether every value of a column is also part of another column, as a birth year is of the birth date.
 fn repeats(column: &Column<'_>, other: &Column<'_>) -> bool {
-    let is_within = |(own, other): &(&str, &str)| {
-        let [own, other] = [own, other].map(|value| text::plain(value).collect::<String>());
-        other.contains(&own)
-    };
     let is_alike =
         column.meaning.kind == other.meaning.kind || (column.meaning.is_name() && other.meaning.is_name());
-    is_alike && column.values.pairs(other.values).filter(is_within).count() == column.values.samples().count()
+    is_alike && column.values.is_within(other.values)
 }
 
 /// The doubt about a column whose header is not understood.
@@ -165,20 +161,13 @@ fn of_values(column: &Column<'_>, used: &[&Column<'_>], all: &[Column<'_>]) -> O
     }
     let has_residence = used.iter().any(|it| it.meaning.place.is_some_and(Place::is_residence));
     let is_personal = may_be_birth_date(column, all)
-        || (all.iter().any(|it| is_without(it, all, Field::Name)) && values.mostly(is_proper_name))
+        || (all.iter().any(|it| is_without(it, all, Field::Name)) && values.mostly(shapes::is_proper_name))
         || values.mostly(|text| text.len() > 1 && shapes::is_gender(text))
         || (lacks(used, Field::Ethnicity) && values.mostly(shapes::is_ethnicity))
         || (lacks(used, Field::Nationality)
             && values.mostly(|text| words::usual_value("country", text) == Some("VN")))
         || (!has_residence && values.mostly(|text| text.contains(',') && shapes::has_province(text)));
     (is_personal && column.stated < Class::Head).then_some(m::DOUBT_PERSONAL)
-}
-
-/// Whether a text is written like a whole name, whatever its family name is.
-fn is_proper_name(text: &str) -> bool {
-    shapes::is_words(text)
-        && (2..=6).contains(&text.split(' ').count())
-        && text.split(' ').all(|word| word.starts_with(char::is_uppercase))
 }
 
 /// Whether a column seems to have personal ids that lost their leading zeros. Some amounts have that shape by chance, but not most of
@@ -200,7 +189,7 @@ fn may_be_birth_date(column: &Column<'_>, all: &[Column<'_>]) -> bool {
         None => {
             is_old
                 && other.stated == Class::Unknown
-                && other.values.mostly(|it| is_proper_name(it) && it.split(' ').count() > 2)
+                && other.values.mostly(|it| shapes::is_proper_name(it) && it.split(' ').count() > 2)
         }
         // The person was set aside for want of a birth date.
         Some(_) if other.why() == Some(m::LAYOUT_COLUMN_UNIDENTIFIED) => {

@@ -126,9 +126,9 @@ fn number(digits: &str, is_called_old_id: bool) -> Option<Detail> {
 }
 
 /// Whether the rows of a sheet list people. A catalog numbers its rows too, and some places are named after people, so names
-/// alone must fill half of the numbered rows.
+/// alone must fill half of the numbered rows, or most of the others.
 pub fn lists_people(rows: impl Iterator<Item = Vec<String>>) -> bool {
-    let (mut numbered, mut named) = (0_u64, 0);
+    let ([mut numbered, mut named], [mut others, mut with_name]) = ([0_u64; 2], [0_u64; 2]);
     for row in rows {
         if shapes::is_person(&row) || identifies(&row) {
             return true;
@@ -136,9 +136,12 @@ pub fn lists_people(rows: impl Iterator<Item = Vec<String>>) -> bool {
         if row_number(&row).is_some() {
             numbered += 1;
             named += u64::from(has_name(&row));
+        } else if row.iter().any(|cell| !bare(cell).is_empty()) {
+            others += 1;
+            with_name += u64::from(has_name(&row));
         }
     }
-    named > 0 && named * 2 >= numbered
+    (named > 0 && named * 2 >= numbered) || (with_name > 1 && with_name * 2 > others)
 }
 
 #[cfg(test)]
@@ -164,6 +167,13 @@ mod tests {
         ] {
             assert!(shows(row), "{row}");
         }
+    }
+
+    #[test]
+    fn sheet_with_only_names_lists_people() {
+        let lists = |rows: &str| lists_people(rows.split('|').map(|cell| vec![cell.to_owned()]));
+        assert!(lists("Khách mời|Lê Văn An||Đỗ Thị Nga"));
+        assert!(!lists("Hướng dẫn|Điền đủ các cột|Người lập|Lê Văn An|Đỗ Thị Nga"));
     }
 
     #[test]

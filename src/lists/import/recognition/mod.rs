@@ -14,6 +14,7 @@
 //! | `fields`, `addresses` | assign the columns of one person to fields |
 //! | `corrections` | applies the user's answers |
 //! | `doubts` | finds the columns that need an answer |
+//! | `signs` | notes the single values that raise a doubt |
 //! | `deaths` | finds the columns that speak of a death which is not read |
 //! | `draft` | writes the result as a mapping |
 //! | `form` | tells the rows of people from the rows of the form |
@@ -23,7 +24,7 @@
 mod addresses;
 pub mod corrections;
 pub mod deaths;
-pub mod doubts;
+mod doubts;
 pub mod draft;
 pub mod evidence;
 mod field;
@@ -32,6 +33,7 @@ pub mod form;
 pub mod meaning;
 mod people;
 pub mod shapes;
+pub mod signs;
 pub mod strays;
 pub mod vocabulary;
 

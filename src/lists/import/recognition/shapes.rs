@@ -111,6 +111,13 @@ pub fn is_name(text: &str) -> bool {
         && !has_province(text)
 }
 
+/// Whether a text is written like a whole name, whatever its family name is.
+pub fn is_proper_name(text: &str) -> bool {
+    is_words(text)
+        && (2..=6).contains(&text.split(' ').count())
+        && text.split(' ').all(|word| word.starts_with(char::is_uppercase))
+}
+
 /// Whether a text is a word or a code for a gender.
 pub fn is_gender(text: &str) -> bool {
     words::usual_value("gender", text).is_some()

@@ -458,3 +458,52 @@ fn import_asks_about_the_residences_of_people_who_have_left() {
         assert_eq!(mapping.contains("undecided = [\"Nơi thường trú"), is_asked, "{mapping}");
     }
 }
+
+#[test]
+fn one_value_raises_a_doubt_however_late_it_comes() {
+    let (with_home, stay) = (|cell| format!("{HOME}|{cell}"), format!("Tạm trú: {HOME}"));
+    for (titles, usual, late) in [
+        ("Nơi thường trú", HOME, stay.as_str()),
+        ("Nơi thường trú|Ghi chú", &with_home("Hộ nghèo"), &with_home("Tạm trú")),
+        ("Nơi thường trú|Ghi chú", &with_home("Hộ nghèo"), &with_home("Đã chuyển đi")),
+        ("Họ tên cha", "Trần Văn Ba", "Ông Trần Văn Ba"),
+        ("Năm sinh", "1950", "1951"),
+        ("Quốc tịch", "VNM - Việt Nam", "KOR - Nhật Bản"),
+        ("Ghi chú", "Hoä ngheøo", "Ñaõ cheát"),
+    ] {
+        let list = format!("Họ và tên|Ngày sinh|Số CCCD|{titles}\n{}", format!("{AN}|{usual}\n").repeat(120));
+        let draft = |last: &str| guessed("list.csv", format!("{list}{AN}|{last}").as_bytes()).0;
+        assert!(!draft(usual).contains("undecided"), "{usual}");
+        assert!(
+            draft(late).contains(&format!("undecided = [\"{}\"]", titles.rsplit('|').next().unwrap())),
+            "{late}"
+        );
+    }
+}
+
+#[test]
+fn import_asks_before_it_stores_an_account_number_or_drops_an_address() {
+    for (text, column) in [
+        (format!("Họ tên|Ngày sinh|Số tài khoản\n{AN}"), "Số tài khoản"),
+        (format!("Họ tên|Ngày sinh|CCCD|Địa chỉ\n{AN}|Thôn 3, Ea Tu"), "Địa chỉ"),
+        (
+            format!(
+                "STT|Họ tên|Ngày sinh|CCCD|Nơi thường trú\n1|{AN}|{HOME}\nII|Đã chuyển đi|||\n2|{MAI}|{HOME}"
+            ),
+            "Nơi thường trú",
+        ),
+    ] {
+        let draft = guessed("list.csv", text.as_bytes()).0;
+        assert!(draft.contains(&format!("undecided = [\"{column}\"]")), "{draft}");
+    }
+}
+
+#[test]
+fn row_with_a_rare_family_name_is_never_the_header() {
+    for born in ["17/05/1950", "1950"] {
+        let text =
+            format!("nktHoTen|nktNgaySinh|nktLoaiCuTru|nktLoaiGiayTo\nKhuất Duy Tiến|{born}|Thường trú|CCCD");
+        let sheet = layout(&text, &[]).sheets.remove(0);
+        assert_eq!((sheet.header, sheet.rows), (1..=1, 1));
+    }
+}

@@ -95,6 +95,11 @@ pub fn country(code: &str) -> Option<&'static str> {
         .map(|(_, short)| short)
 }
 
+/// The two parts of a text such as `M - Nam`.
+pub fn code_and_label(text: &str) -> Option<(&str, &str)> {
+    text.split_once(['-', '–', ':']).filter(|(code, _)| code.trim().len() <= 3)
+}
+
 /// The built-in words of one field.
 #[derive(Default)]
 pub struct Usual {
@@ -118,8 +123,7 @@ impl Usual {
             word.or_else(|| self.has_countries.then(|| country(text)).flatten())
         };
         known(text).or_else(|| {
-            let (code, label) =
-                text.split_once(['-', '–', ':']).filter(|(code, _)| code.trim().len() <= 3)?;
+            let (code, label) = code_and_label(text)?;
             match (known(code).filter(|_| code.contains(char::is_alphabetic)), known(label)) {
                 (Some(code), Some(label)) => (code == label).then_some(code),
                 // Of the names of countries, only those of Viet Nam are known.

@@ -2,6 +2,7 @@
 
 doubt-whose = it is not clear whose data the column holds
 doubt-ids = the column seems to contain personal IDs
+doubt-country-label = only the code of each foreign country is stored, and it cannot be compared with the name after it
 doubt-former = the column has a former value, and some rows lack the current one
 doubt-deaths = the column, or a heading of the list, may say that people are dead who have no date of death
 doubt-death-header = the header may speak of a death, but some rows have no recognized date of death

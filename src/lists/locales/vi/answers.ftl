@@ -2,6 +2,7 @@
 
 doubt-whose = không rõ cột ghi thông tin của người nào
 doubt-ids = cột có vẻ ghi số định danh cá nhân
+doubt-country-label = chỉ mã của mỗi nước ngoài được lưu, và không thể đối chiếu mã với tên nước ghi sau mã
 doubt-former = cột ghi thông tin cũ, và có dòng không ghi thông tin hiện nay
 doubt-deaths = cột này hoặc tiêu đề của danh sách có thể ghi rằng có người đã chết, nhưng người đó không có ngày chết
 doubt-death-header = tên cột có thể nói về việc một người đã chết, nhưng có dòng không xác định được ngày chết
