@@ -97,7 +97,8 @@ impl Form {
     }
 
     fn new(of: &'static Kind) -> Self {
-        let fields = of.parts.iter().map(Field::new).collect();
+        let fields =
+            of.parts.iter().map(|part| Field::new(part, WITH_OUTSIDERS.contains(&of.name))).collect();
         Self { kind: of.name.to_owned(), title: tr(of.about).to_owned(), fields, of }
     }
 
@@ -241,8 +242,21 @@ impl Part {
     }
 }
 
+/// The events in which a commune can name a person from elsewhere.
+const WITH_OUTSIDERS: [&str; 9] = [
+    "birth",
+    "marriage",
+    "divorce",
+    "adoption",
+    "recognize",
+    "move",
+    "annul-marriage",
+    "annul-divorce",
+    "annul-parent",
+];
+
 impl Field {
-    fn new(part: &Part) -> Self {
+    fn new(part: &Part, admits_outsiders: bool) -> Self {
         let (label, help) = (localize(part.label), part.hint.map(localize).unwrap_or_default());
         let words: Vec<String> = (part.value.words)().iter().map(|word| word.get_name().to_owned()).collect();
         let usual = if let Rule::Usual(word) = part.rule { word } else { "" };
@@ -253,6 +267,7 @@ impl Field {
                 let all = std::iter::once(usual.to_owned()).chain(others);
                 (String::new(), Input::Choice(all.collect()))
             }
+            Input::Person if admits_outsiders => (tr(m::FORM_PARTY_HINT).to_owned(), Input::Person),
             Input::Person => (tr(m::FORM_PERSON_HINT).to_owned(), Input::Person),
             input => (help, input.clone()),
         };

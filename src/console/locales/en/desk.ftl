@@ -75,6 +75,7 @@ header-search = Search
 header-new-event = New event
 book-title = Register book
 book-year = Year
+book-unread = The register book could not be read. Look up the number there later.
 book-empty = There is no entry.
 book-scope = The book has your office's civil acts since the registry began to number them. Moves, missing people and imported records are not in it.
 book-number = Number in the register book:

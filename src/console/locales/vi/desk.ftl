@@ -75,6 +75,7 @@ header-search = Tra cứu
 header-new-event = Đăng ký mới
 book-title = Sổ hộ tịch
 book-year = Năm
+book-unread = Không đọc được sổ hộ tịch. Hãy tra số trong sổ sau.
 book-empty = Chưa có việc nào được ghi.
 book-scope = Sổ gồm các việc hộ tịch của cơ quan kể từ khi hệ thống bắt đầu cấp số. Sổ không gồm việc cư trú, việc mất tích và hồ sơ nhập từ tệp.
 book-number = Số trong sổ hộ tịch:

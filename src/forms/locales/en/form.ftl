@@ -10,7 +10,8 @@ form-invalid-choice = expected one of the list
 
 ## Hints
 
-form-person-hint = personal ID, CMND number or the QR code of a card; or a full name to look up. From elsewhere: personal ID, name, birth date
+form-person-hint = personal ID, CMND number or the QR code of a card; or a full name to look up
+form-party-hint = personal ID, CMND number or the QR code of a card; or a full name to look up. From elsewhere: personal ID, name, birth date
 
 ## Values that conflict. A form drops the clause that names an option
 

@@ -10,7 +10,8 @@ form-invalid-choice = hãy chọn trong danh sách
 
 ## Hints
 
-form-person-hint = số định danh cá nhân, số CMND, mã QR của thẻ; hoặc nhập họ tên rồi bấm Tra cứu. Người ở nơi khác: số định danh, họ tên, ngày sinh
+form-person-hint = số định danh cá nhân, số CMND, mã QR của thẻ; hoặc nhập họ tên rồi bấm Tra cứu
+form-party-hint = số định danh cá nhân, số CMND, mã QR của thẻ; hoặc nhập họ tên rồi bấm Tra cứu. Người ở nơi khác: số định danh, họ tên, ngày sinh
 
 ## Values that conflict. A form drops the clause that names an option
 

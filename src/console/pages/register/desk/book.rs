@@ -5,19 +5,19 @@ use dancu_client::{Client, ClientError};
 use dancu_domain::book::KINDS;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    CivilAct, CountEventsRequest, ListActsRequest, Operation, PartialDate, PopulationEvent, ReadOptions,
-    StatisticsGroup, WriteKind, Written,
+    CivilAct, CountEventsRequest, ErrorReason, ListActsRequest, Operation, PartialDate, PopulationEvent,
+    ReadOptions, StatisticsGroup, WriteKind, Written,
 };
 use dancu_ui::audit::writes::kind_name;
 use dancu_ui::json::{named, word};
 use dancu_ui::language::{localize, tr};
 use dancu_ui::{book, time};
 use maud::{Markup, html};
+use tonic::Code;
 
 use super::{BOOK, Desk, FIRST_ROWS, ROWS, name};
 use crate::m;
 use crate::pages::entries::hidden;
-use crate::pages::problem::with_timeout;
 use crate::pages::register::context::Context;
 use crate::pages::register::{PERSON, people};
 use crate::pages::visits::VisitRequest;
@@ -150,35 +150,54 @@ async fn monthly(client: &Client, year: u32) -> Result<Markup, ClientError> {
     })
 }
 
-/// A person's entries in all books, newest first; none if they cannot be read.
-pub async fn of_person(client: &Client, context: &Context, uid: u64) -> Vec<CivilAct> {
+/// The entry that a write has added, if any.
+pub type Entry = Result<Option<CivilAct>, ClientError>;
+
+/// One page of entries; `None` if the user has no access to them, or the cluster keeps no books yet.
+async fn readable(
+    client: &Client,
+    context: &Context,
+    asked: ListActsRequest,
+) -> Result<Option<Vec<CivilAct>>, ClientError> {
     if !context.may(Operation::History) {
-        return Vec::new();
+        return Ok(None);
     }
-    let asked = ListActsRequest { person: Some(Key::PersonUid(uid).into()), ..Default::default() };
-    with_timeout(client.list_acts(asked)).await.unwrap_or_default().acts
+    match client.list_acts(asked).await {
+        Err(error)
+            if error.reason() == ErrorReason::ClusterState
+                || matches!(error.code(), Code::NotFound | Code::PermissionDenied | Code::Unimplemented) =>
+        {
+            Ok(None)
+        }
+        page => Ok(Some(page?.acts)),
+    }
 }
 
-/// The entry that a write has added. If its person lives elsewhere, it is among the office's newest.
-pub async fn entry_of(client: &Client, context: &Context, written: &Written) -> Option<CivilAct> {
-    if !written.changed || !context.may(Operation::History) {
-        return None;
+/// A person's entries in all books, newest first.
+pub async fn of_person(client: &Client, context: &Context, uid: u64) -> Result<Vec<CivilAct>, ClientError> {
+    let asked = ListActsRequest { person: Some(Key::PersonUid(uid).into()), ..Default::default() };
+    Ok(readable(client, context, asked).await?.unwrap_or_default())
+}
+
+/// Finds the entry of a write. If its person lives elsewhere, it is among the office's newest.
+pub async fn entry_of(client: &Client, context: &Context, written: &Written) -> Entry {
+    if !written.changed {
+        return Ok(None);
     }
     for person in [Some(Key::PersonUid(written.person_uid).into()), None] {
-        if let Ok(page) = with_timeout(client.list_acts(ListActsRequest {
-            person,
-            limit: FIRST_ROWS,
-            ..Default::default()
-        }))
-        .await
-        {
-            return page.acts.into_iter().find(|act| act.revision == written.record_revision);
+        let asked = ListActsRequest { person, limit: FIRST_ROWS, ..Default::default() };
+        if let Some(acts) = readable(client, context, asked).await? {
+            return Ok(acts.into_iter().find(|act| act.revision == written.record_revision));
         }
     }
-    None
+    Ok(None)
 }
 
 /// Renders the number of an act that has just been recorded.
-pub fn numbered(act: Option<&CivilAct>) -> Markup {
-    html! { @if let Some(act) = act { p { (tr(m::BOOK_NUMBER)) " " span.figure { (book::number(act)) } } } }
+pub fn numbered(entry: &Entry) -> Markup {
+    match entry {
+        Ok(Some(act)) => html! { p { (tr(m::BOOK_NUMBER)) " " span.figure { (book::number(act)) } } },
+        Ok(None) => html! {},
+        Err(_) => html! { p { (tr(m::BOOK_UNREAD)) } },
+    }
 }

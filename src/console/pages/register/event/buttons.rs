@@ -221,13 +221,14 @@ impl Subject<'_> {
         })
     }
 
-    /// Puts the person into the field for a man or for a woman, and a registered spouse into the other field.
+    /// Puts the person into the field for a man or for a woman, and a registered spouse into the other field. A spouse whose record the
+    /// user cannot read must be entered with a name and a birth date.
     fn with_spouse(&self, key: String, [man, woman]: [&'static str; 2]) -> Entries {
         let (own, other) = if self.person.gender() == Gender::Female { (woman, man) } else { (man, woman) };
         let mut links = self.person.relations.iter().filter(|relative| relative.person_uid != 0);
-        let spouse = links.find(|relative| relative.kind() == RelationKind::Spouse).map(|spouse| {
-            let known = self.relatives.get(&spouse.person_uid);
-            (other, people::key(known.map_or("", |named| &named.person.personal_id), spouse.person_uid))
+        let spouse = links.find(|relative| relative.kind() == RelationKind::Spouse).and_then(|spouse| {
+            let named = self.relatives.get(&spouse.person_uid)?;
+            Some((other, people::key(&named.person.personal_id, spouse.person_uid)))
         });
         std::iter::once((own, key)).chain(spouse).collect()
     }
@@ -241,7 +242,15 @@ mod tests {
     fn offered(person: &Person, standing: Standing, merged_from: u64) -> Vec<String> {
         let resolution = &KeyResolution { merged_from, ..KeyResolution::default() };
         let today = PartialDate { year: 2026, month: 6, day: 15 };
-        let subject = Subject { person, standing, resolution, relatives: &People::new(), card: None, today };
+        let spouse = people::Named { person: Person::default(), standing, revision: 0, redirected: false };
+        let subject = Subject {
+            person,
+            standing,
+            resolution,
+            relatives: &People::from([(8, spouse)]),
+            card: None,
+            today,
+        };
         let describe = |form: Form| {
             let entries = subject.entries(&form.kind).filter(|_| subject.fits(&form.kind))?;
             assert!(
@@ -269,6 +278,13 @@ mod tests {
             (married(Gender::Female), "birth mother:uid=7 father:uid=8"),
             (married(Gender::Male), "adoption father:uid=7 mother:uid=8"),
             (married(Gender::Female), "annul-marriage other:uid=7 one:uid=8"),
+            (
+                Person {
+                    relations: vec![RelatedPerson { person_uid: 9, ..spouse.clone() }],
+                    ..married(Gender::Male)
+                },
+                "divorce one:uid=7",
+            ),
             (person(Gender::Female, "1990"), "marriage other:uid=7"),
             (person(Gender::Female, "2020"), "adoption child:uid=7"),
         ] {

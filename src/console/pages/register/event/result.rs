@@ -5,8 +5,7 @@ use std::sync::Arc;
 use dancu_client::{Client, ClientError, request_id};
 use dancu_forms::{Form, Inherited};
 use dancu_proto::registry::{
-    ChangeRequest, ChangeRequestResponse, CivilAct, Consistency, ReadOptions, RequestContext, WriteResponse,
-    Written,
+    ChangeRequest, ChangeRequestResponse, Consistency, ReadOptions, RequestContext, WriteResponse, Written,
 };
 use dancu_ui::language::{localize, tr};
 use dancu_ui::{requests, time};
@@ -29,7 +28,7 @@ pub struct Recorded {
     people: People,
     inherited: Option<Inherited>,
     /// Its entry in the register book.
-    act: Option<CivilAct>,
+    act: desk::book::Entry,
 }
 
 /// Sends the event, and returns its next step. `is_retry` is whether an earlier attempt may have recorded it.
@@ -73,7 +72,7 @@ impl Recorded {
                 request,
                 people: People::new(),
                 inherited: None,
-                act: None,
+                act: Ok(None),
             };
         };
         let response = WriteResponse { meta, written: Some(written.clone()) };
@@ -100,7 +99,7 @@ impl Recorded {
         html! {
             div.finding.good role="status" {
                 strong { (tr(if written.changed { m::EVENT_RECORDED } else { m::EVENT_UNCHANGED })) }
-                (desk::book::numbered(self.act.as_ref()))
+                (desk::book::numbered(&self.act))
                 @if !written.new_personal_id.is_empty() {
                     p { (tr(m::EVENT_NEW_PERSONAL_ID)) " " span.figure { (written.new_personal_id) } }
                 }

@@ -295,7 +295,7 @@ async fn issue(
             Err(error) => return Err(error),
         }
     }
-    let act = entry(request, kind, person).await;
+    let act = entry(request, kind, person).await?;
     let attested = sections.first().and_then(|section| section.proof.as_ref()).map(|proof| &proof.attested);
     Ok(Extract {
         title: kind.title,
@@ -310,13 +310,18 @@ async fn issue(
 }
 
 /// The entry of the birth, the death or the present marriage that an extract is about.
-async fn entry(request: &PersonRequest, kind: &Kind, person: &Person) -> Option<CivilAct> {
-    let kind: WriteKind = json::named(kind.name)?;
+async fn entry(
+    request: &PersonRequest,
+    kind: &Kind,
+    person: &Person,
+) -> Result<Option<CivilAct>, ClientError> {
+    let Some(kind) = json::named::<WriteKind>(kind.name) else { return Ok(None) };
     let is_present = |act: &CivilAct| {
         person.relations.iter().any(|it| it.kind() == RelationKind::Spouse && it.since == act.on)
     };
-    let mut acts = desk::book::of_person(&request.client(), &request.context, person.uid).await.into_iter();
-    acts.find(|act| act.kind() == kind && !act.annulled && (kind != WriteKind::Marriage || is_present(act)))
+    let mut acts = desk::book::of_person(&request.client(), &request.context, person.uid).await?.into_iter();
+    Ok(acts
+        .find(|act| act.kind() == kind && !act.annulled && (kind != WriteKind::Marriage || is_present(act))))
 }
 
 /// Reads fields of a person, with a receipt if one can be had.
