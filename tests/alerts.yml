@@ -313,3 +313,19 @@ tests:
         eval_time: 7m
         exp_samples:
           - {labels: '{instance="a"}', value: 1}
+
+  # A replaced cluster runs, and the voters disagree about retention. A low disk has a rule of its own.
+  - interval: 1m
+    input_series:
+      - {series: 'dancu_problem{job="dancu",instance="a",kind="former_cluster",severity="page"}', values: '1x20'}
+      - {series: 'dancu_problem{job="dancu",instance="a",kind="retention_differs",severity="ticket"}', values: '1x20'}
+      - {series: 'dancu_problem{job="dancu",instance="a",kind="disk_low",severity="ticket"}', values: '1x20'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname=~"DancuTwoClusters|DancuProblem"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="DancuTwoClusters"}', value: 1}
+      - expr: count by (alertname, kind) (ALERTS{alertstate="firing",alertname="DancuProblem"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="DancuProblem",kind="retention_differs"}', value: 1}

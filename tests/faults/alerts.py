@@ -202,7 +202,8 @@ def one_voter_down_and_one_empty(cluster, recording):
     empty.lose_disk()
     down.kill()
     eventually("the loss of the quorum", lambda: not any(node.get("/readyz") for node in cluster.nodes))
-    recording.observe(minutes=2)
+    # After about two minutes, the backup counts as behind too.
+    recording.observe(minutes=1)
 
 
 @raises("DiskStalled")
@@ -214,8 +215,9 @@ def disk_hangs(cluster, recording):
         recording.observe(minutes=1)
 
 
-@raises("NothingCommitted", "DiskStalled", "NoMajority")
+@raises("NothingCommitted", "DiskStalled")
 def disks_of_both_followers_hang(cluster, recording):
+    """They still confirm the leader, which needs no disk."""
     leader = cluster.leader()
     with hung_disks(cluster.followers()):
         write(cluster, leader)
@@ -241,6 +243,34 @@ def recovery_beside_a_running_cluster(cluster, recording):
     cluster.must("recover", "apply", "--data-dir", survivor.settings["data_dir"], "--yes")
     survivor.start()
     eventually("the problem", lambda: 'kind="former_cluster"' in (survivor.get("/metrics") or ""))
+    recording.observe(minutes=2)
+
+
+@raises("ProvinceRefused")
+def province_writes_a_backup_without_that_assignment(cluster, recording):
+    cluster.must("cluster", "assign", "province-1", "--backup")
+    cluster.must("cluster", "restrict")
+    cluster.must("cluster", "assign", "province-1", "--none")
+    eventually("a refusal", lambda: any(node.metric("dancu_peer_denials_total") for node in cluster.central))
+    recording.observe(minutes=1)
+
+
+@raises("RollbackReported", "NoLeader", "NoMajority")
+def voter_starts_from_an_old_copy_while_the_others_are_down(cluster, recording):
+    voter = cluster.followers()[0]
+    data, copy = voter.settings["data_dir"], voter.disk / "copy"
+    voter.stop()
+    shutil.copytree(data, copy)
+    voter.start()
+    voter.wait_until_ready()
+    cluster.must("cluster", "transfer", voter.name)
+    write(cluster, cluster.nodes[-1])
+    for node in cluster.central:
+        node.kill()
+    shutil.rmtree(data)
+    copy.rename(data)
+    voter.start()
+    eventually("the report", lambda: voter.metric("dancu_learner_rollback_reports_total"))
     recording.observe(minutes=2)
 
 
