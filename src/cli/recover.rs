@@ -281,7 +281,7 @@ fn lost_text(recovery: &ReadRecoveryResponse) -> String {
         return text;
     }
     text.push_str("All changes after that revision are lost, unless a row says that one was made again. The list names only those that\n\
-         matter most for security:\n");
+         matter most for security, and none that the old cluster made after the restore had read the backup:\n");
     let row = |change: &LostChange| vec![change.kind.clone(), change.id.clone(), change.what.clone()];
     text.push_str(&table(
         &[tr(m::COLUMN_KIND), tr(m::COLUMN_ID), tr(m::COLUMN_CHANGE)],

@@ -94,7 +94,7 @@ macro_rules! function {
     (read $($rest:tt)*) => { function! { [] [context] channel Read; $($rest)* } };
     (write $($rest:tt)*) => { function! { [context] [] channel Write; $($rest)* } };
     (ask $($rest:tt)*) => { function! { [] [] channel Read; $($rest)* } };
-    (audit $($rest:tt)*) => { function! { [] [auditor_context] auditors Read; $($rest)* } };
+    (audit $($rest:tt)*) => { function! { [] [auditor_context] auditors Search; $($rest)* } };
     (inspect $($rest:tt)*) => { function! { [] [] operators Read; $($rest)* } };
     (put $($rest:tt)*) => { function! { [] [] operators Write; $($rest)* } };
     (operate $($rest:tt)*) => { function! { [] [] operators Once; $($rest)* } };

@@ -30,6 +30,8 @@ pub(super) enum Kind {
     Read,
     /// A write with a request id. A retry returns the first response again.
     Write,
+    /// A search, whose duration is unknown. Each attempt gets more time than all earlier ones together.
+    Search,
     /// A read of a node's whole state. An attempt is expensive, so it gets the whole deadline.
     LongRead,
     /// A cluster change that is not idempotent. It is retried only if it certainly was not carried out.
@@ -290,6 +292,10 @@ impl Client {
     fn attempt_timeout(&self, kind: Kind, attempts: &Attempts) -> Duration {
         match kind {
             Kind::Once | Kind::LongRead => attempts.remaining(),
+            Kind::Search => {
+                let elapsed = self.options.deadline.saturating_sub(attempts.remaining());
+                attempts.remaining().min(self.options.attempt_timeout.saturating_add(elapsed))
+            }
             Kind::Read | Kind::Write => attempts.remaining().min(self.options.attempt_timeout),
         }
     }

@@ -29,6 +29,7 @@ use axum::http::header::{
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Uri};
 use axum::response::{Html, IntoResponse, Response};
 use dancu_client::request_id;
+use dancu_defects::{self as defect, Defect};
 use dancu_sha256::Sha256;
 use dancu_ui::language::{Text, localize, tr, within};
 use parking_lot::Mutex;
@@ -119,7 +120,7 @@ impl SessionAuth {
         let Some(given) = query.and_then(|query| query.strip_prefix("once=")) else { return false };
         let mut token = self.token.lock();
         let is_it = secrets_match(given, &token);
-        if is_it {
+        if is_it && !defect::has(Defect::ReusableLink) {
             *token = request_id();
         }
         is_it

@@ -32,7 +32,7 @@ pub enum Index<'a> {
 }
 
 impl Index<'_> {
-    /// The key of the entry at a position. The empty position of a book holds the entry with the highest number.
+    /// The key of the entry at a position. The empty position of a book holds the entry from which its numbers continue.
     pub fn key(self, position: &str) -> PolicyKey {
         PolicyKey::Book(match self {
             Self::Book(agency, kind, year) => format!("n{agency}\0{}/{year}/{position}", kind as i32),

@@ -36,7 +36,7 @@ use dancu_proto::registry::{
 use crate::policy::Licence;
 use crate::policy::check::line;
 use crate::policy::refusal::named;
-use crate::protection::Veil;
+use crate::protection::{Veil, WHEREABOUTS};
 use crate::units::{self, Territory};
 use crate::{access, validate};
 
@@ -72,6 +72,20 @@ impl Reach {
     pub fn of(person: &Person, is_veiled: bool, licence: &Licence, today: &PartialDate) -> Self {
         let is_protected = Veil::of(person, today).is_drawn();
         Self { is_covered: licence.covers(person), is_veiled, is_protected }
+    }
+
+    /// Removes the access of a commune in which a person only stays, unless the request reports an error in a stay. Everything else is
+    /// for the home commune to decide, if the person has one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_request(self, request: &ChangeRequest, person: &Person, licence: &Licence) -> Self {
+        let home = person.permanent_residence.as_ref().filter(|home| !units::communes_of(home).is_empty());
+        let is_guest = licence.is_of_communes() && home.is_some_and(|home| !licence.covers_address(home));
+        let is_about_stay = request.kind() == Kind::Report
+            && request
+                .fields()
+                .all(|it| matches!(it, PersonField::TemporaryResidences | PersonField::CurrentResidence));
+        Self { is_covered: self.is_covered && (!is_guest || is_about_stay), ..self }
     }
 
     /// Combines the reach of each person of a request, in their order.
@@ -142,6 +156,21 @@ pub fn queue_of(request: &ChangeRequest, (agency, officer): (&str, &str), now_ms
 /// The reported fields that have not been corrected.
 pub fn uncorrected(request: &ChangeRequest) -> impl Iterator<Item = PersonField> {
     request.fields().filter(|field| request.corrected_fields().all(|corrected| corrected != *field))
+}
+
+/// A report as if no field that `veil` hides had been corrected. A correction would confirm the address or the number in its evidence.
+#[doc(hidden)]
+pub fn veiled(mut request: ChangeRequest, veil: Veil) -> ChangeRequest {
+    let is_hidden = |field: &i32| veil.hides_whereabouts() && WHEREABOUTS.map(i32::from).contains(field);
+    if request.fields.iter().any(is_hidden) {
+        request.corrected_fields.retain(|field| !is_hidden(field));
+        match request.state() {
+            State::AwaitingApproval => request.set_state(State::UnderReview),
+            State::Applied if request.corrected_fields.is_empty() => request.set_state(State::Rejected),
+            _ => {}
+        }
+    }
+    request
 }
 
 /// A request as a caller in this role gets it.

@@ -8,6 +8,7 @@ use std::{error, fmt, io};
 use aes::Aes256Enc;
 use aes::cipher::{InnerIvInit, KeyInit, StreamCipher, StreamCipherSeek};
 use ctr::{Ctr64BE, CtrCore};
+use dancu_defects::{self as defect, Defect};
 use ring::hmac;
 use ring::rand::{SecureRandom, SystemRandom};
 
@@ -185,6 +186,8 @@ impl Cipher {
         // A counter of 64 bits covers 2^68 bytes, so neither call can reach the end of the key stream.
         let mut stream = Ctr64BE::from_core(CtrCore::inner_iv_init(&self.aes, &[0; 16].into()));
         stream.seek(offset);
-        stream.apply_keystream(data);
+        if !defect::has(Defect::PlaintextFiles) {
+            stream.apply_keystream(data);
+        }
     }
 }

@@ -2,6 +2,7 @@
 //! supported: Ed25519 is the only algorithm, and the header may contain neither keys nor critical extensions.
 
 use base64::Engine as _;
+use dancu_defects::{self as defect, Defect};
 use ring::signature::{ED25519, Ed25519KeyPair, UnparsedPublicKey};
 use serde::{Deserialize, Serialize};
 
@@ -85,7 +86,11 @@ impl<'a> Parts<'a> {
     /// `WrongSignature`.
     pub fn verified(self, public_key: &[u8]) -> Result<Vec<u8>, Refused> {
         let key = UnparsedPublicKey::new(&ED25519, public_key);
-        let verified = key.verify(self.signed.as_bytes(), &self.signature);
+        let verified = if defect::has(Defect::UnsignedReceipt) {
+            Ok(())
+        } else {
+            key.verify(self.signed.as_bytes(), &self.signature)
+        };
         verified.map(|()| self.payload).map_err(|_| Refused::WrongSignature)
     }
 }

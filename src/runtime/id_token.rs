@@ -1,6 +1,7 @@
 //! Verifies OpenID Connect ID tokens (OpenID Connect Core 1.0, section 3.1.3.7). `jsonwebtoken` does the work, with the signature
 //! algorithms of ring. Only public-key algorithms are accepted, because a console must not be able to sign a token.
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::{Text, api};
 use jsonwebtoken::crypto::{CryptoProvider, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::ErrorKind;
@@ -120,6 +121,7 @@ impl JwtVerifier for Verifier {
 impl signature::Verifier<Vec<u8>> for Verifier {
     fn verify(&self, message: &[u8], signed: &Vec<u8>) -> Result<(), signature::Error> {
         let verified = match (self.0, self.1.kind()) {
+            _ if defect::has(Defect::UnsignedToken) => Ok(()),
             (Algorithm::RS256 | Algorithm::PS256, DecodingKeyKind::RsaModulusExponent { n, e }) => {
                 let padding = if self.0 == Algorithm::RS256 {
                     &RSA_PKCS1_2048_8192_SHA256

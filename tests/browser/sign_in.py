@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Starts a cluster, an OpenID provider and a hosted console, and works there as three officers, each in a Chromium of their own.
 
-Usage: sign_in.py DANCU
+Usage: sign_in.py DANCU ALGORITHM
 
-The screenshots are saved in $DANCU_SCREENSHOTS/hosted.
+The provider signs with ALGORITHM, RS256 or PS256. The screenshots are saved in $DANCU_SCREENSHOTS/hosted.
 """
 
 import contextlib
@@ -28,7 +28,7 @@ PROVIDER_SCRIPT = pathlib.Path(__file__).resolve().with_name("provider.mjs")
 SAMPLE_POLICIES = PROVIDER_SCRIPT.parents[2] / "cluster/policy.toml"
 NODE_PORT, PROVIDER_PORT, CONSOLE_PORT = 7601, 7610, 7611
 # Different hosts, so that the browser treats them as different sites.
-PROVIDER, CONSOLE = f"http://localhost:{PROVIDER_PORT}", f"https://127.0.0.1:{CONSOLE_PORT}"
+PROVIDER, CONSOLE = f"https://localhost:{PROVIDER_PORT}", f"https://127.0.0.1:{CONSOLE_PORT}"
 ENDPOINT = f"127.0.0.1:{NODE_PORT}"
 PERSON, NAME = "001140987654", "Đỗ Thị Mận"
 STRANGER = '{ subject = "stranger", id = "5", name = "Phạm Văn Cường", role = "clerk" }'
@@ -92,13 +92,14 @@ def start(stack):
     """Starts the servers in the current directory, and returns the provider's process."""
 
     def serve(*command):
-        process = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
+        process = stack.enter_context(subprocess.Popen(command, env=os.environ | {"SSL_CERT_FILE": "site.pem"}, stdout=subprocess.PIPE, text=True))
         stack.callback(process.terminate)
         return process
 
-    certificate = "req -x509 -newkey rsa:2048 -nodes -subj /CN=console -addext subjectAltName=IP:127.0.0.1 -keyout site.key -out site.pem"
+    certificate = "req -x509 -newkey rsa:2048 -nodes -subj /CN=console -keyout site.key -out site.pem"
+    certificate += " -addext subjectAltName=IP:127.0.0.1,DNS:localhost -addext basicConstraints=CA:FALSE"
     subprocess.run(["openssl", *certificate.split()], check=True, capture_output=True)
-    provider = serve("node", PROVIDER_SCRIPT, str(PROVIDER_PORT), CONSOLE)
+    provider = serve("node", PROVIDER_SCRIPT, str(PROVIDER_PORT), CONSOLE, sys.argv[2])
     assert any("is ready" in line for line in serve(PROGRAM, "dev", "--data", "cluster", "--log", "error", "--base-port", str(NODE_PORT)).stdout)
     dancu("policy", "apply", SAMPLE_POLICIES)
     apply(POLICY)

@@ -449,7 +449,7 @@ async fn cluster_policy_files_are_applied_atomically() {
     assert_eq!(policy(&["apply", path]).0, 0);
     assert_ne!(shown(), before);
     let (code, out, _) = policy(&["apply", path]);
-    assert!(code == 0 && out.contains("of which 0 change something"), "{out}");
+    assert!(code == 0 && out.contains(": 0 new or changed"), "{out}");
     let (code, _, err) = policy(&["delete", "know-your-customer"]);
     assert!(code == 2 && err.contains("has the policy know-your-customer"), "{err}");
 }

@@ -13,7 +13,7 @@ use dancu_harness::{Cluster, TIMEOUT, eventually};
 use serde_json::{Value, json};
 
 use crate::deployment::Running;
-use crate::manual::{first_failure, runnable, shell};
+use crate::manual::{first_failure, shell};
 use crate::register_tools::{Clerk, two_clerks};
 
 const POLICIES: &str = r#"
@@ -150,7 +150,7 @@ async fn cluster_restriction_runbook_for_a_stolen_machine_works_as_printed() {
     let mut shell = shell(folder.path());
     let certificates = ["tls", "operator_tls", "auditor_tls"].map(|key| dev.folder(key));
     shell.env("DANCU_ENDPOINTS", dev.address(0)).envs(VARIABLES.into_iter().zip(certificates));
-    assert_eq!(first_failure(shell, &runnable(page)), None);
+    assert_eq!(first_failure(shell, page), None);
     center.ends(1, &["receipt", "verify", text(&receipt)]);
     let changes: Value =
         serde_json::from_slice(&std::fs::read(folder.path().join("changes.json")).unwrap()).unwrap();

@@ -37,7 +37,8 @@
 //! The fixture `restriction` is of cluster version 6. It adds a provincial node that is restricted, forwards one write, is
 //! removed, and has its receipt keys withdrawn. The fixture `acts` adds a corrected move and a merge. The script of commit
 //! 0207b869 created `sealed`, which is encrypted with [`MASTER_KEY`], and adds enough reads for a sealed segment of the audit trail.
-//! Today's script creates `subscriptions`, which instead adds two subscriptions and a consent. They last until the end of 2035.
+//! The fixture `subscriptions` instead adds two subscriptions and a consent. They last until the end of 2035. The script of release 0.6.0
+//! created `books`, which adds a register book and an issuer of ID tokens.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -374,6 +375,31 @@ async fn data_format_of_cluster_version_6_keeps_its_subscriptions_and_consents()
         let people: Vec<Value> =
             lines.lines().filter(|it| it.contains("person")).map(|it| it.parse().unwrap()).collect();
         assert!(people.len() == 1 && includes(&people[0], &expected), "{lines}{errors}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn data_format_of_cluster_version_6_keeps_its_register_books_and_issuers() {
+    let (_folder, fixture) = unpacked("books");
+    let cluster = opened_and_restored(&fixture).await;
+    let operator = crate::register_tools::Clerk::at_address(&cluster.fleet.nodes[0].client_address());
+    let (tls, acts) =
+        (cluster.certified.issuer.agency("DESK").unwrap(), saved(&fixture, "book.json")["acts"].clone());
+    let book = operator.does(&[
+        "book",
+        "marriage",
+        "--year",
+        &acts[2]["year"].to_string(),
+        "--tls",
+        tls.to_str().unwrap(),
+    ]);
+    assert!(includes(&book["acts"], &acts), "{book}");
+    let (found, policies) = (operator.does(&["policy", "show"]), saved(&fixture, "policies.json"));
+    for list in ["issuers", "agencies"] {
+        assert!(
+            policies[list].to_string().contains("sso") && includes(&found[list], &policies[list]),
+            "{found}"
+        );
     }
 }
 

@@ -5,7 +5,9 @@
 //! `exit code N`.
 //!
 //! A block that cannot run here needs the line `<!-- not run: REASON -->` directly above it. The test changes nothing in a
-//! command except the port numbers of `dancu dev`. It checks exit codes only; other tests check what the commands print.
+//! command except the port numbers of `dancu dev`. The sample outputs after a block are compared with what it prints.
+
+mod samples;
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -22,7 +24,7 @@ use crate::tidy::pages;
 const PRINTED_PORT: u16 = 7001;
 
 /// The commands in a page's blocks, except for blocks that are marked as not run.
-pub fn runnable(page: &str) -> Vec<String> {
+fn runnable(page: &str) -> Vec<String> {
     let blocks = pages::blocks(page).into_iter().filter(|block| block.not_run.is_none());
     blocks.flat_map(|block| block.commands).map(|command| command.text).collect()
 }
@@ -35,10 +37,10 @@ fn expected_code(command: &str) -> &str {
 }
 
 /// Replaces the default client and HTTP ports of the four nodes with those of the cluster at `port`.
-fn with_ports(command: &str, port: u16) -> String {
+fn with_ports(page: &str, port: u16) -> String {
     let address = |port: u16| format!("127.0.0.1:{port}");
     let offsets = (0..4_u16).flat_map(|node| [node, node + 200]);
-    offsets.fold(command.to_owned(), |text, offset| {
+    offsets.fold(page.to_owned(), |text, offset| {
         text.replace(&address(PRINTED_PORT + offset), &address(port + offset))
     })
 }
@@ -56,9 +58,16 @@ pub fn shell(directory: &Path) -> Command {
     shell
 }
 
-/// Runs the commands in one shell, and describes the first one that exits with an unexpected code.
-pub fn first_failure(mut shell: Command, commands: &[String]) -> Option<String> {
-    let outputs = tempfile::tempdir().unwrap();
+/// Runs a page's commands in one shell, and describes the first unexpected exit code, or else the samples that differ.
+pub fn first_failure(mut shell: Command, page: &str) -> Option<String> {
+    let (outputs, commands) = (tempfile::tempdir().unwrap(), runnable(page));
+    let output = |index: usize| {
+        String::from_utf8_lossy(&fs::read(outputs.path().join(index.to_string())).unwrap_or_default())
+            .into_owned()
+    };
+    // At a terminal, curl shows no progress meter.
+    fs::write(outputs.path().join(".curlrc"), "no-progress-meter\n").unwrap();
+    shell.env("CURL_HOME", outputs.path());
     let mut script = "set -u -o pipefail\n".to_owned();
     for (index, command) in commands.iter().enumerate() {
         // Braces do not start a subshell, so `cd` and variables carry over to the next command.
@@ -70,16 +79,23 @@ pub fn first_failure(mut shell: Command, commands: &[String]) -> Option<String> 
     for (index, command) in commands.iter().enumerate() {
         let (code, expected) = (codes.next().unwrap_or("none (the shell exited)"), expected_code(command));
         if code != expected {
-            let output = fs::read(outputs.path().join(index.to_string())).unwrap_or_default();
-            let output = String::from_utf8_lossy(&output);
+            let output = output(index);
             return Some(format!("{command}\nexpected exit code {expected}, got {code}\n{output}{errors}"));
         }
     }
-    None
+    let (mut printed, mut differences) = ((0..).map(output), String::new());
+    for block in pages::blocks(page).into_iter().filter(|block| block.not_run.is_none()) {
+        let output = printed.by_ref().take(block.commands.len()).collect::<Vec<_>>().join("\n");
+        for line in block.samples.iter().filter_map(|sample| samples::first_missing(sample, &output)) {
+            writeln!(differences, "a sample has the line\n{line}\nbut the output is\n{output}").unwrap();
+        }
+    }
+    Some(differences).filter(|it| !it.is_empty())
 }
 
 /// Runs a page's commands against a new cluster, in a directory that also has the sample files.
-fn run_page(commands: &[String], is_sandbox: bool) -> Option<String> {
+fn run_page(page: &str) -> Option<String> {
+    let is_sandbox = page.contains("\ndancu dev --sample\n");
     let directory = tempfile::tempdir().unwrap();
     for samples in ["cluster", "docs"] {
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(samples);
@@ -98,26 +114,23 @@ fn run_page(commands: &[String], is_sandbox: bool) -> Option<String> {
             VARIABLES.into_iter().zip(["tls", "operator_tls", "auditor_tls"].map(|key| dev.folder(key))),
         );
     }
-    let commands: Vec<String> = commands.iter().map(|command| with_ports(command, port)).collect();
-    first_failure(shell, &commands)
+    first_failure(shell, &with_ports(page, port))
 }
 
 #[test]
 fn manual_examples_work_as_printed() {
     let (mut failures, mut total) = (Vec::new(), 0);
     for page in pages::all() {
-        for reason in pages::blocks(&page.text).into_iter().filter_map(|block| block.not_run) {
-            println!("{}: a block is not run: {reason}", page.path);
+        for block in pages::blocks(&page.text) {
+            let Some(reason) = block.not_run else { continue };
+            println!("{}: a block with {} samples is not run: {reason}", page.path, block.samples.len());
         }
         let commands = runnable(&page.text);
         if commands.is_empty() {
             continue;
         }
         let started = Instant::now();
-        failures.extend(
-            run_page(&commands, page.text.contains("\ndancu dev --sample\n"))
-                .map(|failure| format!("{}: {failure}", page.path)),
-        );
+        failures.extend(run_page(&page.text).map(|failure| format!("{}: {failure}", page.path)));
         println!("{}: ran {} commands in {:.1?}", page.path, commands.len(), started.elapsed());
         total += commands.len();
     }
@@ -155,13 +168,17 @@ fn manual_pages_work_after_the_tutorial_and_leave_its_certificates_in_place() {
 }
 
 #[test]
-fn manual_example_with_an_unexpected_exit_code_is_found() {
+fn manual_example_with_an_unexpected_exit_code_or_output_is_found() {
     let directory = tempfile::tempdir().unwrap();
-    let failure = |page: &str| first_failure(shell(directory.path()), &runnable(page));
+    let failure = |page: &str| first_failure(shell(directory.path()), page);
     let block = |commands: &str| format!("```sh\n{commands}\n```\n");
     assert_eq!(failure(&(block("A=1\nfalse # fails: exit code 1") + &block("test $A = 1"))), None);
     assert_eq!(failure(&format!("<!-- not run: it fails -->\n{}", block("false"))), None);
     assert!(failure(&format!("<!-- not run: -->\n{}", block("false"))).is_some(), "a marker needs a reason");
+    let shows = |sample: &str| {
+        failure(&format!("{}{}```text\n{sample}\n```\n", block("echo a"), block("echo b"))).is_none()
+    };
+    assert_eq!(["a", "b"].map(shows), [false, true]);
     for commands in ["true\nfalse", "true # exit code 1", "false | cat", "exit 0", "echo $NO_SUCH_VARIABLE"] {
         assert!(failure(&block(commands)).is_some(), "{commands}");
     }

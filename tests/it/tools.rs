@@ -19,7 +19,7 @@ fn optimised_binary_has_no_test_hooks() {
     assert!(contains("the store has stopped"), "the search is blind");
     // A workspace-wide debug build has the features of all unit tests.
     if !cfg!(debug_assertions) {
-        for hook in ["there is none to falsify", "DANCU_FAILPOINT"] {
+        for hook in ["there is none to falsify", "DANCU_FAILPOINT", "DANCU_DEFECT"] {
             assert!(!contains(hook), "{hook}");
         }
     }

@@ -28,7 +28,10 @@ use dancu_proto::registry::QueryAccessesRequest;
 use dancu_proto::{WRITE_LOG, WRITE_LOG_NAME};
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
+use dancu_ui::language::localize;
 use dancu_ui::output::Output;
+
+use crate::m;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]
@@ -90,8 +93,15 @@ async fn node_id(client: &Client, named: Option<&str>) -> Result<u64, Failure> {
     }
     let one = QueryAccessesRequest { limit: 1, ..QueryAccessesRequest::default() };
     let nodes = client.query_accesses(one).await?.coverage;
-    let found = nodes.iter().find(|node| node.name == named).map(|node| node.node_id);
-    found.ok_or_else(|| Failure::Input(format!("no node is named {named}")))
+    let mut found = nodes.iter().filter(|node| node.name == named).map(|node| node.node_id);
+    let id = found.next().ok_or_else(|| Failure::Input(format!("no node is named {named}")))?;
+    for other in found {
+        dancu_ui::errln!(
+            "{}",
+            localize(m::AuditNameReused { name: named, id: id.to_string(), other: other.to_string() })
+        );
+    }
+    Ok(id)
 }
 
 pub use self::history::table_of;

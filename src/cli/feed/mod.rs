@@ -153,7 +153,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             for feed in &feeds {
                 changed += usize::from(client.put_feed(feed.clone()).await?.changed);
             }
-            let text = || format!("put: {}, of which {changed} changed something", feeds.len());
+            let text = || format!("applied: {changed} new or changed, {} in all", feeds.len());
             output.result(|| json!({ "put": feeds.len(), "changed": changed }), text)
         }
         Command::List { connect } => {

@@ -188,21 +188,21 @@ impl Dev<'_> {
         )
     }
 
-    /// The option that selects the cluster, unless it has the default port.
+    /// The line that selects the cluster, unless it has the default port.
     fn endpoint(&self) -> String {
         let first = self.configs[0].client_listen;
-        if first.port() == BASE_PORT { String::new() } else { format!(" -e {first}") }
+        if first.port() == BASE_PORT { String::new() } else { format!("  export DANCU_ENDPOINTS={first}\n") }
     }
 
     fn first_commands(&self) -> String {
         let (exports, endpoint) = (self.exports(), self.endpoint());
         format!(
-            "Every node accepts reads and writes. To use the client certificates, run this in another terminal:\n\n{exports}  \
-             dancu cluster status{endpoint}\n  \
+            "Every node accepts reads and writes. To use the client certificates, run this in another terminal:\n\n{exports}{endpoint}  \
+             dancu cluster status\n  \
              dancu generate --count 1000 --seed 1 --output people.ndjson\n  \
-             dancu import{endpoint} people.ndjson\n  \
-             dancu person get{endpoint} --uid 1\n  \
-             dancu audit history{endpoint} --uid 1"
+             dancu import people.ndjson\n  \
+             dancu person get --uid 1\n  \
+             dancu audit history --uid 1"
         )
     }
 
@@ -215,9 +215,9 @@ impl Dev<'_> {
         );
         let endpoint = self.endpoint();
         format!(
-            "The test people and the agencies' certificates are listed in docs/sandbox.md. In another terminal, run:\n\n{setup}  \
-             dancu verify{endpoint} 001190900001 --name \"Nguyễn Thị Thúy\" --born 1990-05-17\n  \
-             dancu console{endpoint}"
+            "The test people and the agencies' certificates are listed in docs/sandbox.md. In another terminal, run:\n\n{setup}{endpoint}  \
+             dancu verify 001190900001 --name \"Nguyễn Thị Thúy\" --born 1990-05-17\n  \
+             dancu console"
         )
     }
 }

@@ -118,8 +118,8 @@ async fn diff_and_apply(
                         + "\n"
                 }
             };
-            let done = if only_check { "nothing was changed; to be applied" } else { "put" };
-            format!("{shown}{done}: {put}, of which {changed} change something")
+            let done = if only_check { "nothing was changed; to be applied" } else { "applied" };
+            format!("{shown}{done}: {changed} new or changed, {put} in all")
         },
     )
 }

@@ -349,3 +349,16 @@ fn request_ids_are_short_and_unique() {
     assert_eq!(a.len(), 32);
     assert_ne!(a, b);
 }
+
+#[tokio::test]
+async fn search_finishes_although_it_takes_longer_than_its_first_attempt() {
+    let (_fake, address) = Fake::start([]).await;
+    let search = async |_, _| {
+        tokio::time::sleep(SHORT).await;
+        Ok(tonic::Response::new(()))
+    };
+    client(&[&address], LONG, SHORT / 3)
+        .call(|target| &target.auditors, crate::retry::Kind::Search, (), search)
+        .await
+        .unwrap();
+}

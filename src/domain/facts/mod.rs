@@ -42,6 +42,7 @@ mod timeline;
 mod translate;
 mod veil;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::registry::{
     EndCause, Fact, FactKind, FactSource, PartialDate, Person, PersonField, WriteKind,
 };
@@ -346,7 +347,12 @@ pub(crate) fn reorder(facts: &mut Vec<Fact>, position: usize) -> usize {
 /// Records a fact in its place, and returns its position.
 pub(crate) fn record(facts: &mut Vec<Fact>, fact: Fact, source: &FactSource) -> usize {
     let [_, next] = neighbors(facts, &fact);
-    record_at(facts, next.unwrap_or(facts.len()), fact, source)
+    record_at(
+        facts,
+        next.filter(|_| !defect::has(Defect::FactsByArrival)).unwrap_or(facts.len()),
+        fact,
+        source,
+    )
 }
 
 pub(crate) fn record_at(facts: &mut Vec<Fact>, position: usize, fact: Fact, source: &FactSource) -> usize {

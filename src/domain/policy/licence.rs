@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::{Message, Text, api};
 use dancu_proto::error::reject;
 use dancu_proto::json::{Fields as _, Words, word};
@@ -298,7 +299,7 @@ impl Licence {
 
     /// Whether an operation is permitted.
     pub(super) fn does(&self, operation: Operation) -> bool {
-        self.permits.operations.has(operation)
+        self.permits.operations.has(operation) || defect::has(Defect::AnyOperation)
     }
 
     /// Checks that an operation is permitted.

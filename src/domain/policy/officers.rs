@@ -5,6 +5,7 @@
 //!
 //! The row lists the people, so counting a person again changes nothing. That makes retries safe without a request id.
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{AccessPolicy, ErrorReason, Rejection, RequestContext};
@@ -67,7 +68,7 @@ impl DailyLimit {
         row.people.dedup();
         let (needed, left) =
             (row.people.len().saturating_sub(before), (self.people as usize).saturating_sub(before));
-        if needed > left {
+        if needed > left && !defect::has(Defect::UnlimitedOfficer) {
             let detail = api::OfficerDailyLimit { policy: &self.policy, limit: self.people, left };
             return Err(Rejection { until_ms: row.until_ms, ..reject(ErrorReason::Quota, "", detail) });
         }

@@ -14,6 +14,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::level::VERSION_6;
 use dancu_proto::cluster::{Member, NodeRole, RemoveNodeRequest, RemoveNodeResponse};
 use dancu_proto::peer::{AdminRequest, AdminResponse, AdoptResponse, admin_request};
@@ -34,7 +35,6 @@ use crate::raft::replica::Replica;
 use crate::raft::types::TypeConfig;
 use crate::raft::{leader, voter_change};
 use dancu_store::storage::error::StorageError;
-use dancu_store::testing::defect::{self, Defect};
 
 /// The agency id under which the cluster's own commands are stored in the request table.
 const CLUSTER_AGENCY: &str = "dancu.cluster";

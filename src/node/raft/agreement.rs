@@ -33,6 +33,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::level::STATE_MARKS;
 use dancu_proto::peer::StateMark;
 use dancu_proto::store::LogId;
@@ -43,7 +44,6 @@ use super::fault::Fault;
 use super::leader;
 use super::types::Raft;
 use dancu_store::storage::state::{StateHash, StateStore};
-use dancu_store::testing::defect::{self, Defect};
 
 /// The result of a comparison with another node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

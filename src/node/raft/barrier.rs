@@ -20,6 +20,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::store::LogId;
 use dancu_runtime::machine::Moment;
 use futures::stream::{FuturesUnordered, StreamExt};
@@ -37,7 +38,6 @@ use crate::raft::leader;
 use crate::raft::leadership::Confirmations;
 use crate::raft::read_index::{PIPELINE_AFTER, RETRY_DELAY, ROUND_TIMEOUT};
 use dancu_store::storage::state::StateStore;
-use dancu_store::testing::defect::{self, Defect};
 
 /// Maximum number of rounds in flight. At one round per [`PIPELINE_AFTER`], this is enough for a round trip of 300 ms.
 const MAX_PIPELINED: usize = 32;

@@ -35,6 +35,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::peer::{ConfirmRequest, ConfirmResponse};
 use dancu_proto::store::{LogId, Vote};
 use openraft::ServerState;
@@ -47,7 +48,6 @@ use super::agreement::StateCheck;
 use super::context::Context;
 use super::leader;
 use super::read_index::{PIPELINE_AFTER, RETRY_DELAY, ROUND_TIMEOUT};
-use dancu_store::testing::defect::{self, Defect};
 
 /// The highest commit index that this node, as the leader, has sent to another node. No other node applies entries beyond it
 /// under this leader. Cheap to clone.

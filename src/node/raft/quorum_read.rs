@@ -71,6 +71,7 @@ mod model;
 use std::collections::BTreeMap;
 use std::pin::pin;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::peer::{ConfirmRequest, ConfirmResponse};
 use dancu_proto::store::{Lineage, LogId, StoredMembership};
 use openraft::async_runtime::watch::WatchReceiver;
@@ -83,7 +84,6 @@ use super::leadership::Confirmations;
 use super::read_index::{PIPELINE_AFTER, ROUND_TIMEOUT};
 use super::types::Raft;
 use dancu_store::storage::log::LogStore;
-use dancu_store::testing::defect::{self, Defect};
 
 /// Index of the last entry in this node's log, whether or not it is on disk or committed.
 ///

@@ -14,6 +14,7 @@
 
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::registry::Consistency;
 use dancu_proto::store::Command;
 use dancu_runtime::machine::now_ms;
@@ -119,7 +120,12 @@ impl Replica {
     /// Checks that a revision was not lost in a recovery or a restore. The current revision is higher than all lost ones, so
     /// reaching it proves nothing.
     fn exists(&self, revision: u64) -> Result<(), Error> {
-        let last = self.state.view().policies().last_before_lost(revision);
+        let last = self
+            .state
+            .view()
+            .policies()
+            .last_before_lost(revision)
+            .filter(|_| !defect::has(Defect::LostRevisionExists));
         last.map_or(Ok(()), |last| Err(Error::RevisionLost { revision, last }))
     }
 

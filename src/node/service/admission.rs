@@ -19,6 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::available_parallelism;
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_runtime::config::LimitsConfig;
 use dancu_runtime::metrics::Metrics;
 use parking_lot::Mutex;
@@ -201,6 +202,7 @@ impl Admission {
 
     fn is_crowded(&self) -> bool {
         self.max_in_flight - self.in_flight.available_permits() > MIN_IN_FLIGHT_TO_SHED
+            && !defect::has(Defect::QueuedOverload)
     }
 
     fn refusal(&self) -> Status {

@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::date;
 use dancu_domain::policy::{Licence, budget};
 use dancu_messages::{Message, api};
@@ -97,7 +98,7 @@ impl Call {
         calls: u64,
     ) -> Result<Charge, Status> {
         agency.map_or(Ok(()), |agency| self.shared.check_share(&agency.agency_id))?;
-        match agency.filter(|agency| agency.calls_per_day > 0) {
+        match agency.filter(|agency| agency.calls_per_day > 0 && !defect::has(Defect::UnlimitedQuota)) {
             // Boxed, like the future in `charge`: it would otherwise enlarge the future of every lookup, and few lookups need it.
             Some(agency) => Box::pin(self.take_from_quota(agency, calls)).await,
             None => Ok(Charge::default()),
@@ -304,7 +305,7 @@ impl LicensedView {
             row = budget::without_lifted(counted, &lifted);
         }
         let until_ms = row.as_ref().map_or(0, budget::until_ms);
-        let row = row.unwrap_or_default();
+        let row = row.filter(|_| !defect::has(Defect::ForgottenGuesses)).unwrap_or_default();
         let Some(uncounted) = uncounted else {
             return Ok(Err(over_budget(until_ms)));
         };

@@ -12,6 +12,7 @@
 //! cannot read person records and agencies cannot manage the cluster, whatever the policies say. Without TLS
 //! (`plaintext = true`), callers are not authenticated, and anyone may call every method in `METHODS`.
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::{Message, api};
 use dancu_proto::registry::{ErrorReason, RequestContext};
 use dancu_runtime::tls::{Principal, Right};
@@ -190,7 +191,7 @@ impl Caller {
             // A connection replaces an officer by the officer's agency.
             Principal::Node(_) | Principal::Officer(_) => false,
         };
-        if may {
+        if may || defect::has(Defect::AnyRole) {
             return Ok(());
         }
         let (holder_kind, holder) = (holder.kind(), holder.label());

@@ -9,6 +9,7 @@
 
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;
 use dancu_runtime::tls::Principal;
@@ -70,7 +71,11 @@ pub(super) fn check(node: &Node, connection: &ConnectionContext) -> Result<(), S
         None => policies.agency(id).is_some_and(|it| it.gateways.iter().any(|it| **it == **gateway)),
     };
     let is_suspended = policies.agency(gateway).is_some_and(|it| it.suspended);
-    if is_listed && !is_suspended { Ok(()) } else { Err(not_listed(gateway, id)) }
+    if (is_listed || defect::has(Defect::UnlistedGateway)) && !is_suspended {
+        Ok(())
+    } else {
+        Err(not_listed(gateway, id))
+    }
 }
 
 fn not_listed(gateway: &str, agency: &str) -> Status {

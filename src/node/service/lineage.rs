@@ -9,6 +9,7 @@
 //!
 //! Requests without the header are served, because older clients do not send it and other callers are not required to.
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::api;
 use dancu_proto::CLUSTER_ID;
 use dancu_proto::registry::ErrorReason;
@@ -31,7 +32,9 @@ impl Shared {
         if known.is_some_and(is_other) {
             return Err(status::denied(ErrorReason::OtherCluster, api::CLUSTER_NOT_CONTINUED));
         }
-        if matches!(role, RequiredRole::Agencies | RequiredRole::Writers) {
+        if matches!(role, RequiredRole::Agencies | RequiredRole::Writers)
+            && !defect::has(Defect::UnconfirmedRecovery)
+        {
             let served = self.node.serves_agencies();
             served.map_err(|why| status::denied(ErrorReason::RecoveryUnconfirmed, why))?;
         }

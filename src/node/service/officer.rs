@@ -10,6 +10,7 @@
 
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::level;
 use dancu_domain::policy::officers::DailyLimit;
 use dancu_messages::api;
@@ -30,7 +31,8 @@ impl ConnectionContext {
     /// Overwrites the parts of a context that only a certificate can prove. A staff ID means nothing without its agency, so an
     /// officer's certificate also determines the agency.
     pub fn attribute(&self, context: &mut RequestContext) {
-        context.officer_proven = self.officer.is_some();
+        context.officer_proven =
+            self.officer.is_some() || (context.officer_proven && defect::has(Defect::StatedOfficer));
         context.officer_name.clear();
         context.officer_role.clear();
         context.officer_issuer = self.sign_in.as_ref().map(|it| it.issuer.name.clone()).unwrap_or_default();

@@ -17,6 +17,7 @@ use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use dancu_defects::{self as defect, Defect};
 use dancu_runtime::cork::{Gate, Opening};
 use dancu_runtime::trace::{self, Trace};
 use parking_lot::Mutex;
@@ -60,7 +61,7 @@ impl OutputCommit {
 
 impl Gate for OutputCommit {
     fn opens(&self) -> Option<Opening> {
-        let log = self.log.get()?;
+        let log = self.log.get().filter(|_| !defect::has(Defect::ReplyBeforeAudit))?;
         if self.log_was_reopened.load(Ordering::Acquire) {
             let why = "the audit log was reopened after this connection began: reconnect";
             return Some(Box::pin(async move { Err(io::Error::other(why)) }));

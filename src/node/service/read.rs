@@ -15,6 +15,7 @@ mod shown;
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::{Text, api};
 use tonic::Status;
 
@@ -42,7 +43,6 @@ use super::access_record::AccessRecordBuilder;
 use super::status;
 use super::uncounted::Uncounted;
 use crate::raft::{AsOf, Fault, NameCursor, PlaceFilter, ReadError, ReadMode, Reading, Resolved, StateView};
-use dancu_store::testing::defect::{self, Defect};
 
 /// A consistent view of local state at the requested position. It adds every person that it finds to the audit record, and it is
 /// the only way for a method to read a person.

@@ -13,6 +13,7 @@
 
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::date::day_in_viet_nam;
 use dancu_domain::policy::Licence;
 use dancu_domain::policy::budget::digest_of_write;
@@ -33,7 +34,6 @@ use super::call::Call;
 use super::read::LicensedView;
 use super::status;
 use crate::raft::{ReadMode, Submission};
-use dancu_store::testing::defect::{self, Defect};
 
 /// A write request whose outcome must be redacted.
 pub(super) struct WriteRequest {

@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::cluster::BackupStatus;
 use dancu_runtime::background;
 use dancu_runtime::config::NodeConfig;
@@ -142,7 +143,11 @@ impl Archiving {
         Ok(Some(Self {
             to: to.clone(),
             owner,
-            log_every: Duration::from_millis(backup.log_every_ms),
+            log_every: Duration::from_millis(if defect::has(Defect::LateBackup) {
+                3_600_000
+            } else {
+                backup.log_every_ms
+            }),
             data_dir: config.data_dir.clone(),
             shared_disk: OnceLock::new(),
             needs: [first_in_log, first_in_log].map(AtomicU64::new),

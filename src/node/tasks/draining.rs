@@ -17,12 +17,12 @@ use std::io::ErrorKind;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::cluster::{Member, RemoveNodeRequest, RemoveNodeResponse};
 use dancu_proto::peer::ListAuditLogsResponse;
 use dancu_proto::store::AuditLogExtent;
 use dancu_store::audit::Audit;
 use dancu_store::storage::ranges::Ranges;
-use dancu_store::testing::defect::{self, Defect};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::net::TcpStream;

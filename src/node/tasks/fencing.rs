@@ -19,10 +19,10 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::cluster::{Member, NodeState};
 use dancu_proto::peer::{FenceRequest, FenceResponse};
 use dancu_proto::store::Recovery;
-use dancu_store::testing::defect::{self, Defect};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio::time::Instant;

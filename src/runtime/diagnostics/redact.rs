@@ -1,5 +1,7 @@
 //! Removes credentials and personal data from the text that goes into a support bundle.
 
+use dancu_defects::{self as defect, Defect};
+
 /// Replaces whatever was removed.
 pub(super) const REDACTED: &str = "[redacted]";
 
@@ -26,11 +28,11 @@ fn without_user(word: &str) -> String {
 
 /// Returns what a bundle may show of a textual field of a log line or a span.
 pub(super) fn field(name: &str, value: &str) -> String {
-    let is_callers_id = name.ends_with("request_id") || name == "correlation_id" || name.starts_with("trace");
-    if is_generated_id(name, value) {
+    // A caller may derive these from anything, and a hash of a personal ID can look like a random UUID.
+    let is_callers_id = name.ends_with("request_id") || name == "correlation_id";
+    if (!is_callers_id && is_generated_id(name, value)) || defect::has(Defect::UnredactedBundle) {
         value.to_owned()
-    } else if is_callers_id || name.starts_with("officer") {
-        // A caller may derive its IDs from anything, such as "birth-001190987654".
+    } else if is_callers_id || name.starts_with("trace") || name.starts_with("officer") {
         REDACTED.to_owned()
     } else if matches!(name, "by" | "caller" | "holder") {
         principal(value)
@@ -101,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_that_callers_choose_are_kept_only_if_generated() {
+    fn ids_that_callers_choose_are_kept_only_if_they_are_trace_ids() {
         let generated = [
             "0af7651916cd43dd8448eb211c80319c",
             "123e4567-e89b-42d3-a456-426614174000",
@@ -109,7 +111,7 @@ mod tests {
         ];
         for name in ["request_id", "x_request_id", "correlation_id", "trace_id", "traceparent"] {
             for id in generated {
-                assert_eq!(field(name, id), id);
+                assert_eq!(field(name, id), if name.starts_with("trace") { id } else { REDACTED });
             }
             for id in ["001190987654", "birth-thuy", "nguyenthithuy0011909876540000000", "123456789"] {
                 assert_eq!(field(name, id), REDACTED, "{name}");

@@ -9,6 +9,7 @@ use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use tokio_rustls::rustls::client::WebPkiServerVerifier;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::crypto::{
@@ -77,7 +78,10 @@ impl Verifier {
             let roots = Arc::new(roots);
             let lists: Vec<_> = lists
                 .iter()
-                .filter(|list| !is_from_other_ca_with_same_name(list, authority))
+                .filter(|list| {
+                    !is_from_other_ca_with_same_name(list, authority)
+                        && !defect::has(Defect::IgnoredRevocation)
+                })
                 .cloned()
                 .collect();
             let unusable = |error: &dyn std::fmt::Display| Unusable::List(error.to_string());

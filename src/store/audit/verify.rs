@@ -13,6 +13,7 @@
 use std::collections::VecDeque;
 use std::path::Path;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_encryption::Files;
 use dancu_proto::registry::{AccessRecord, Checkpoint, ExportStart};
 
@@ -128,7 +129,7 @@ impl Check {
         if !checkpoint::is_signed(given) {
             return bad(format!("the signature of the checkpoint of {size} records is invalid"));
         }
-        if checkpoint::root(given) != Some(self.tree.root()) {
+        if checkpoint::root(given) != Some(self.tree.root()) && !defect::has(Defect::UncomparedCheckpoint) {
             return bad(format!(
                 "records {} to {} differ from those that were signed",
                 self.covered,
@@ -209,7 +210,7 @@ pub fn folder_with(
     let check = Check::new(owner, before, key);
     let mut walk =
         Walk { folder, files, tree: Tree::read_only(folder)?, kept, acknowledged: mark.promise().0, check };
-    if let Err(bad) = walk.sealed(&sealed) {
+    if let Err(bad) = walk.sealed(&sealed, firsts[0]) {
         return Ok(Err(bad));
     }
     let pending = firsts.partition_point(|first| *first <= walk.check.next()).saturating_sub(1);
@@ -230,6 +231,10 @@ pub fn folder_with(
         return Ok(Err(Bad::at(found, detail)));
     }
     Ok(Ok(walk.check.report()))
+}
+
+fn missing(position: u64, next: u64) -> Bad {
+    Bad::at(position, format!("the next file starts with record {next}"))
 }
 
 fn unreadable(position: u64, error: &StorageError) -> Bad {
@@ -260,12 +265,14 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    /// Verifies the sealed segments, as far as they continue the records so far.
-    fn sealed(&mut self, sealed: &SealedSegments) -> Result<(), Bad> {
+    /// Verifies the sealed segments, as far as they continue the records so far. The tail begins at `tail`.
+    fn sealed(&mut self, sealed: &SealedSegments, tail: u64) -> Result<(), Bad> {
         loop {
             let position = self.check.next();
             let Some(block) = sealed.block(position).map_err(|error| unreadable(position, &error))? else {
-                return Ok(());
+                let next =
+                    sealed.files().into_iter().map(|file| file.start).filter(|first| *first > position).min();
+                return next.filter(|next| *next < tail).map_or(Ok(()), |next| Err(missing(position, next)));
             };
             self.block(&block)?;
         }
@@ -295,7 +302,7 @@ impl Walk<'_> {
     fn file(&mut self, first: u64, next: Option<u64>) -> Result<Result<(), Bad>, AuditError> {
         let position = self.check.next();
         if first > position {
-            return Ok(Err(Bad::at(position, format!("the next file starts with record {first}"))));
+            return Ok(Err(missing(position, first)));
         }
         let segment = Segment::new_with(self.folder, first, self.files);
         let Head { owner, before } = segment.head()?;

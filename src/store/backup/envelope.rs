@@ -13,6 +13,7 @@
 //! Decryption fails if a chunk was moved, dropped or repeated, or if the object was truncated or renamed. This is the STREAM
 //! construction (Hoang, Reyhanitabar, Rogaway, Vizár: "Online Authenticated-Encryption and its Nonce-Reuse Misuse-Resistance").
 
+use dancu_defects::{self as defect, Defect};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hkdf::{HKDF_SHA256, Salt};
 
@@ -92,6 +93,9 @@ impl Sealer {
 }
 
 fn seal(chunks: &mut Chunks, chunk: &[u8], last: bool, out: &mut Vec<u8>) {
+    if defect::has(Defect::PlaintextBackup) {
+        out.extend_from_slice(chunk);
+    }
     let begin = out.len();
     out.extend_from_slice(chunk);
     let nonce = chunks.nonce(last);
@@ -203,6 +207,14 @@ mod tests {
         bytes.chunks(step).try_for_each(|part| opener.push(part, &mut out))?;
         opener.finish(&mut out)?;
         Ok(out)
+    }
+
+    #[test]
+    fn object_is_unreadable_without_its_private_key() {
+        let content = b"001190987654";
+        let bytes = sealed(&key(), content);
+        assert!(bytes.windows(content.len()).all(|part| part != content));
+        assert!(opened(&key(), NAME, &bytes, bytes.len()).is_err());
     }
 
     #[test]

@@ -38,6 +38,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::command::Alias;
 use dancu_domain::credential::verdict_for;
 use dancu_domain::date::{day_in_viet_nam, surely_before};
@@ -184,7 +185,9 @@ impl Since {
         };
         let mut commands: Vec<(String, Command)> =
             self.node_commands(state)?.into_iter().map(|command| (String::new(), command)).collect();
-        for agency in policies.agencies().filter(|agency| !agency.suspended) {
+        for agency in
+            policies.agencies().filter(|agency| !agency.suspended && !defect::has(Defect::RevivedAccess))
+        {
             let Some(because) = self.suspended_because(&agency.agency_id) else { continue };
             let agency_id = agency.agency_id.clone();
             withdrawn.suspended_agencies.push(agency_id.clone());

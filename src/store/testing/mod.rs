@@ -1,9 +1,8 @@
-//! Test hooks inside the product: failpoints, injected bugs, and a simulated network and disk. Production code calls only the hooks
-//! for failpoints and injected bugs. In a production build, those hooks do nothing.
+//! Test hooks inside the product: failpoints, and a simulated network and disk. Production code calls only the hooks for
+//! failpoints. In a production build, those hooks do nothing.
 
 #[cfg(any(test, feature = "test-util"))]
 pub mod counts;
-pub mod defect;
 pub mod failpoint;
 #[cfg(any(test, feature = "test-util"))]
 pub mod keyrings;

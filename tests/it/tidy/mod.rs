@@ -142,6 +142,21 @@ fn first_page_is_short_and_its_translation_has_the_same_commands() {
 }
 
 #[test]
+fn evidence_names_existing_tests_and_bugs() {
+    let (page, code) = (source::read("docs/dev/evidence.md"), source::all_text());
+    let has = |text: String| code.iter().any(|file| file.text.contains(&text));
+    let rows: Vec<Vec<&str>> =
+        page.lines().filter(|line| line.ends_with("` |")).map(|line| line.split('`').collect()).collect();
+    assert!(!rows.is_empty());
+    for row in rows {
+        let (test, bug) = (row[1], row[3]);
+        let variant: String = bug.split('-').map(|word| word[..1].to_uppercase() + &word[1..]).collect();
+        assert!(test.starts_with("scripts/") || has(format!("fn {test}(")), "no test is named {test}");
+        assert!(has(format!("Defect::{variant}")), "nothing injects {bug}");
+    }
+}
+
+#[test]
 fn manual_is_short() {
     check(pages::over_budget(&pages::all()));
 }

@@ -1,6 +1,6 @@
 //! Rules for the Markdown pages, and the parser for their shell examples.
 //!
-//! Commands go in code blocks marked `sh`, and sample output goes in blocks of any other kind. The rules here only parse the
+//! Commands go in code blocks marked `sh`, and sample output goes in blocks marked `text` or `json`. The rules here only parse the
 //! commands; `tests/it/manual.rs` runs them.
 
 use super::source::{self, Source};
@@ -195,6 +195,8 @@ pub struct Block {
     /// The reason why tests cannot run the block, from a line `<!-- not run: REASON -->` directly above it.
     pub not_run: Option<String>,
     pub commands: Vec<ShellCommand>,
+    /// The blocks marked `text` or `json` that follow it, unless a line `<!-- not compared: REASON -->` is directly above them.
+    pub samples: Vec<String>,
 }
 
 /// One command or pipeline in a [`Block`].
@@ -207,17 +209,32 @@ pub struct ShellCommand {
 /// The `sh` blocks of a page, in order.
 pub fn blocks(text: &str) -> Vec<Block> {
     let lines: Vec<&str> = text.lines().collect();
-    let mut blocks = Vec::new();
-    for (at, fence) in lines.iter().enumerate().filter(|(_, line)| line.trim() == "```sh") {
+    let mut blocks = Vec::<Block>::new();
+    for (at, fence) in
+        lines.iter().enumerate().filter(|(_, line)| ["```sh", "```text", "```json"].contains(&line.trim()))
+    {
         // A block inside a list item is indented.
         let indent = &fence[..fence.len() - fence.trim_start().len()];
         let body = lines[at + 1..].iter().copied().take_while(|line| line.trim() != "```");
-        let marker = lines[..at].last().and_then(|line| line.trim().strip_prefix("<!-- not run:"));
-        let reason = marker.and_then(|rest| rest.strip_suffix("-->")).map(str::trim);
-        blocks.push(Block {
-            not_run: reason.filter(|reason| !reason.is_empty()).map(str::to_owned),
-            commands: split(body.map(|line| line.strip_prefix(indent).unwrap_or(line))),
-        });
+        let body = body.map(|line| line.strip_prefix(indent).unwrap_or(line));
+        let reason = |marker: &str| {
+            let reason = lines[..at].last()?.trim().strip_prefix(marker)?.strip_suffix("-->")?.trim();
+            (!reason.is_empty()).then(|| reason.to_owned())
+        };
+        if fence.trim() == "```sh" {
+            blocks.push(Block {
+                not_run: reason("<!-- not run:"),
+                commands: split(body),
+                samples: Vec::new(),
+            });
+        } else if let Some(block) = blocks.last_mut().filter(|_| reason("<!-- not compared:").is_none()) {
+            // JSON is printed on one line, and wrapped in the manual.
+            block.samples.push(body.map(str::trim).collect::<Vec<_>>().join(if fence.trim() == "```json" {
+                ""
+            } else {
+                "\n"
+            }));
+        }
     }
     blocks
 }
@@ -295,7 +312,7 @@ fn link_that_is_dead_in_the_package_is_found() {
 
 #[test]
 fn images_can_be_linked_but_are_not_read_as_text() {
-    let image = "docs/images/console.png";
+    let image = "docs/images/desk.png";
     assert!(missing(&Source::new("README.md", &format!("![The console]({image})"))).is_empty());
     assert!(exists(image) && source::files(&[image], &[]).is_empty());
 }

@@ -142,6 +142,8 @@ fn birth(d: &mut Drafts<'_>, birth: &Birth) -> Option<()> {
         let within = |on: PartialDate| !surely_before(&PartialDate { year: on.year + 1, ..on }, &born);
         died.is_none_or(|(_, on)| within(on)).then_some(())?;
     }
+    let known = d.edit(child);
+    known.born_to = [known.mother, known.father].into_iter().flatten().map(|parent| (parent, born)).collect();
     if birth.new_personal_id.is_some() { d.new_id(child, None) } else { Some(()) }
 }
 
@@ -300,6 +302,12 @@ fn moves(d: &mut Drafts<'_>, change: &Move) -> Option<()> {
 fn correction(d: &mut Drafts<'_>, correction: &Correction) -> Option<()> {
     let c = correction;
     let uid = d.name(c.person.as_ref())?;
+    for (parent, since) in d.get(uid).born_to.clone() {
+        if let Some(born) = c.birth_date.filter(|born| since == d.get(uid).born && since != *born) {
+            d.edit(uid).born_to.insert(parent, born);
+            d.edit(d.world.stays(parent)).redated_children += 1;
+        }
+    }
     let known = d.edit(uid);
     known.name = c.birth_name.clone().unwrap_or_else(|| known.name.clone());
     known.born = c.birth_date.unwrap_or(known.born);
@@ -327,6 +335,11 @@ fn adoption(d: &mut Drafts<'_>, adoption: &Adoption) -> Option<()> {
         let uid = parent(d, child, key.as_ref(), gender)?;
         d.alive(uid)?;
     }
+    let (world, known) = (d.world, d.edit(child));
+    let [before, after] = [&world.people[&child], &*known].map(|it| [it.mother, it.father]);
+    known.born_to.retain(|parent, _| {
+        before.iter().zip(&after).any(|(old, new)| old == new && *new == Some(world.stays(*parent)))
+    });
     if let Some(name) = &adoption.birth_name {
         d.edit(child).name = name.clone();
     }
@@ -347,22 +360,7 @@ fn merge(d: &mut Drafts<'_>, merge: &MergePersons) -> Option<()> {
     let gone = d.get(goes).clone();
     let kin = [gone.mother, gone.father, gone.spouse];
     (!kin.contains(&Some(stays)) && !gone.children.contains(&stays)).then_some(())?;
-    *d.edit(goes) = Known {
-        merged_into: Some(stays),
-        id: None,
-        cancelled: Vec::new(),
-        old_ids: Default::default(),
-        mother: None,
-        father: None,
-        spouse: None,
-        married_on: None,
-        children: Default::default(),
-        file: String::new(),
-        role: HouseholdRole::Unspecified,
-        credentials: Default::default(),
-        account: None,
-        ..gone.clone()
-    };
+    *d.edit(goes) = emptied(&gone, stays);
     for relative in kin.into_iter().flatten().chain(gone.children.iter().copied()) {
         // A relative who is linked to both records keeps only one link.
         let known = d.edit(relative);
@@ -376,8 +374,12 @@ fn merge(d: &mut Drafts<'_>, merge: &MergePersons) -> Option<()> {
         }
         (known.mother.is_none() || known.mother != known.father).then_some(())?;
     }
-    let known = d.edit(stays);
+    let (world, known) = (d.world, d.edit(stays));
     known.children.extend(&gone.children);
+    let own = [known.mother, known.father];
+    known
+        .born_to
+        .extend(gone.born_to.into_iter().filter(|(parent, _)| !own.contains(&Some(world.stays(*parent)))));
     for (held, new) in
         [(&mut known.mother, gone.mother), (&mut known.father, gone.father), (&mut known.spouse, gone.spouse)]
     {
@@ -403,6 +405,26 @@ fn merge(d: &mut Drafts<'_>, merge: &MergePersons) -> Option<()> {
     known.old_ids.extend(gone.old_ids);
     known.credentials.extend(gone.credentials);
     Some(())
+}
+
+/// What remains of a merged record.
+fn emptied(gone: &Known, stays: u64) -> Known {
+    Known {
+        merged_into: Some(stays),
+        id: None,
+        cancelled: Vec::new(),
+        old_ids: Default::default(),
+        mother: None,
+        father: None,
+        spouse: None,
+        married_on: None,
+        children: Default::default(),
+        file: String::new(),
+        role: HouseholdRole::Unspecified,
+        credentials: Default::default(),
+        account: None,
+        ..gone.clone()
+    }
 }
 
 fn credential(d: &mut Drafts<'_>, change: &ChangeCredential) -> Option<()> {

@@ -32,6 +32,10 @@ pub struct Known {
     /// A day by which the last marriage had ended.
     pub(super) parted_on: Option<PartialDate>,
     pub(super) children: BTreeSet<u64>,
+    /// The present parents whom a birth recorded, by their uids at that time, each with the date of the parentage.
+    pub(super) born_to: BTreeMap<u64, PartialDate>,
+    /// How often the birth date of such a child has been corrected. That gives this person a new version.
+    pub(super) redated_children: u32,
     pub(super) marital: MaritalStatus,
     pub(super) file: String,
     pub(super) role: HouseholdRole,

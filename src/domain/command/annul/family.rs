@@ -1,5 +1,6 @@
 //! Annuls a marriage (law 52/2014/QH13 articles 10 to 12), a divorce or a parentage, in the facts of both people.
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::api;
 use dancu_proto::registry::{
     AnnulMarriage, AnnulledKind, CredentialStatus, CredentialType, Doubt, EndCause, ErrorReason, Fact,
@@ -54,7 +55,10 @@ fn holders<V: View>(
     if let Some((other, _)) = counterpart {
         people.take(other, field, field)?;
     }
-    Ok([(uid, position)].into_iter().chain(counterpart).collect())
+    Ok([(uid, position)]
+        .into_iter()
+        .chain(counterpart.filter(|_| !defect::has(Defect::OneSidedAnnulment)))
+        .collect())
 }
 
 /// Annuls a marriage of a drafted person.

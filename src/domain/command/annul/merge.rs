@@ -123,6 +123,7 @@ fn separate<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>, merged_at
             people.change_facts(spouse, |all, _| couple::point_to(&mut all[at], two.duplicate));
             part(people, two.survivor, spouse);
         }
+        return_annulled(people, two, &fact)?;
         let Fact { number, recorded, undo, other_uid, .. } = theirs[position].clone();
         spouses.extend((other_uid != 0).then_some(other_uid));
         theirs[position] = Fact { number, recorded, undo, ..fact };
@@ -150,6 +151,21 @@ fn separate<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>, merged_at
     person.relations.retain(|it| !spouses.is_empty() && is_link(it) && is_marriage(it.kind()));
     (person.residence_file_no, person.household_role) = Default::default();
     Ok(spouses)
+}
+
+/// Points the spouse's fact to the duplicate again, if their marriage was annulled during the merge.
+fn return_annulled<V: View>(people: &mut Drafts<'_, V>, two: &MergedPair<'_>, fact: &Fact) -> Step<V> {
+    if fact.annulled.is_none() || fact.other_uid == 0 {
+        return Ok(());
+    }
+    let spouse = people.survivor(fact.other_uid)?;
+    let is_same =
+        |it: &Fact| it.kind == fact.kind && it.annulled == fact.annulled && it.other_uid == two.survivor;
+    if let Some(position) = people.facts_of(spouse)?.iter().position(is_same) {
+        people.take(spouse, DUPLICATE, DUPLICATE)?;
+        people.change_facts(spouse, |all, _| couple::point_to(&mut all[position], two.duplicate));
+    }
+    Ok(())
 }
 
 fn is_marriage(kind: RelationKind) -> bool {

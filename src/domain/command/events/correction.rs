@@ -2,10 +2,10 @@
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
-use dancu_proto::registry::{Correction, ErrorReason, Gender, Person, WriteKind};
+use dancu_proto::registry::{Correction, ErrorReason, Gender, PartialDate, Person, WriteKind};
 
 use crate::command::records::numbers;
-use crate::command::rules::aliases;
+use crate::command::rules::{aliases, couple};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
 use crate::{facts, identifier};
@@ -16,14 +16,7 @@ pub(crate) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correcti
     let c = correction;
     let uid = people.name(c.person.as_ref(), "correction.person", "correction")?;
     if c.birth_date.is_some() && people.has_current_rules() {
-        let born = people.get(uid).birth_date;
-        people.change_facts(uid, |all, source| {
-            for fact in all.iter_mut().filter(|it| {
-                facts::write_of(it) == WriteKind::Birth && it.since == born && it.ends.is_empty()
-            }) {
-                facts::correct(fact, source, |it| it.since = c.birth_date);
-            }
-        });
+        redate_birth(people, uid, c.birth_date)?;
     }
     let person = people.edit(uid);
     if let Some(name) = &c.birth_name {
@@ -54,6 +47,28 @@ pub(crate) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correcti
             Err(reject(ErrorReason::EventConflict, field, detail).into())
         }
     }
+}
+
+/// Gives the facts that began with a person's birth its new date, among the parents' facts too.
+fn redate_birth<V: View>(people: &mut Drafts<'_, V>, uid: u64, date: Option<PartialDate>) -> Step<V> {
+    let born = people.get(uid).birth_date;
+    for (position, fact) in people.facts(uid).iter().enumerate() {
+        if facts::write_of(fact) != WriteKind::Birth
+            || fact.since != born
+            || !fact.ends.is_empty()
+            || date == born
+        {
+            continue;
+        }
+        let parent = couple::counterpart(people, uid, fact)?.filter(|_| facts::is_valid(fact));
+        for (holder, position) in [(uid, position)].into_iter().chain(parent) {
+            people.take(holder, "correction.person", "correction")?;
+            people.change_facts(holder, |all, source| {
+                facts::correct(&mut all[position], source, |it| it.since = date);
+            });
+        }
+    }
+    Ok(())
 }
 
 /// Whether the active id contradicts the record.

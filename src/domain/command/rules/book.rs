@@ -10,7 +10,11 @@ use crate::command::view::{Effect, Step, Stop, View};
 use crate::date::day_in_viet_nam;
 use crate::level::VERSION_6;
 
-/// Returns the rows of the entry for the drafted write, if it is a new act. Warns if its number is taken, or has an impossible year.
+/// A number that is further ahead of its book than this may be mistyped. The book continues from it only once the next number is given.
+const MAX_LEAP: u32 = 50;
+
+/// Returns the rows of the entry for the drafted write, if it is a new act. Warns if its number is taken or far ahead, or has an
+/// impossible year.
 pub(crate) fn enter<V: View>(people: &mut Drafts<'_, V>) -> Step<V, Vec<Effect>> {
     let Some(mut act) = new_act(people) else { return Ok(Vec::new()) };
     let (context, this_year) = (people.stamp.origin.context, day_in_viet_nam(act.recorded_at_ms).year);
@@ -28,20 +32,25 @@ pub(crate) fn enter<V: View>(people: &mut Drafts<'_, V>) -> Step<V, Vec<Effect>>
         _ => 0,
     };
     act.number = given.map_or(highest.saturating_add(1), |(number, _)| number);
+    let is_taken = |number: u32| read(&format!("{number:010}")).map(|row| row.is_some());
+    while given.is_none() && is_taken(act.number)? {
+        act.number += 1;
+    }
+    let leaps = highest > 0 && act.number > highest + MAX_LEAP && !is_taken(act.number - 1)?;
     let mut numbered = format!("{:010}", act.number);
-    act.duplicate = read(&numbered)?.is_some();
+    act.duplicate = is_taken(act.number)?;
     // The writes of an atomic batch share their revision.
     let (revision, position) = (act.revision, people.stamp.position as u32);
     if act.duplicate {
         numbered += &format!("{revision:016x}{position:08x}");
     }
-    if (act.duplicate || given != stated) && people.may_warn(&[]) {
+    if (act.duplicate || leaps || given != stated) && people.may_warn(&[]) {
         people.doubts.push((Doubt::NumberUsed, "source"));
     }
     let dated = format!("{:016x}{:08x}", !revision, !position);
     let mut keys = vec![book.key(&numbered), Index::Office(office).key(&dated)];
     keys.extend(act.person_uids.iter().map(|uid| Index::Person(*uid).key(&dated)));
-    keys.extend((act.number > highest).then(|| book.key("")));
+    keys.extend((act.number > highest && !leaps).then(|| book.key("")));
     let row = PolicyRow { row: Some(Row::Act(act)) };
     Ok(keys.into_iter().map(|key| Effect::PutPolicy { key, row: row.clone() }).collect())
 }

@@ -13,6 +13,7 @@
 
 use std::sync::LazyLock;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::api;
 use dancu_proto::WRITE_LOG;
 use dancu_proto::error::reject;
@@ -182,6 +183,9 @@ impl Trail {
     /// The record without its position, or `None` if the command applied no write. `after` has the counters after the command.
     pub(crate) fn into_record(self, command: &Command, after: Counters) -> Option<AccessRecord> {
         if self.persons.is_empty() && self.request_id.is_empty() && self.change.is_none() {
+            return None;
+        }
+        if defect::has(Defect::UnauditedWrite) && after.revision.is_multiple_of(10) {
             return None;
         }
         let Sender { method, caller, certificate, node_id, .. } = command.sender.clone().unwrap_or_default();

@@ -103,7 +103,7 @@ count-month-required = required: a month from 1970 to 2099, as year and month
 
 audit-checkpoint-not-found = that node's log has no checkpoint yet, or the node does not exist
 audit-copy-not-found = this node has no copy of that node's log
-audit-copy-incomplete = this node has not fetched all of that log yet: retry, or ask that node
+audit-copy-incomplete = this node lacks part of that log: retry, or ask another central node. If `dancu cluster status` reports the records as missing, restore them with `dancu audit fetch`
 audit-record-not-found = there is no such record, or it has been deleted
 audit-size-required = from 1
 audit-size-not-covered = no checkpoint covers that size

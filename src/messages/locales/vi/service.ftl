@@ -103,7 +103,7 @@ count-month-required = hãy nhập năm và tháng, từ năm 1970 đến năm 2
 
 audit-checkpoint-not-found = nhật ký của nút đó chưa có điểm kiểm tra, hoặc không có nút đó
 audit-copy-not-found = nút này không có bản sao nhật ký của nút đó
-audit-copy-incomplete = nút này chưa nhận đủ nhật ký đó: hãy thử lại, hoặc hỏi nút đó
+audit-copy-incomplete = nút này thiếu một phần nhật ký đó: hãy thử lại, hoặc hỏi nút trung ương khác. Nếu `dancu cluster status` báo thiếu các bản ghi, hãy khôi phục bằng `dancu audit fetch`
 audit-record-not-found = không có bản ghi này, hoặc bản ghi đã bị xóa
 audit-size-required = phải từ 1 trở lên
 audit-size-not-covered = chưa có điểm kiểm tra nào bao gồm số bản ghi này

@@ -11,11 +11,11 @@
 
 use std::cmp::Ordering;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::peer::{AppendRequest, StateMark};
 use dancu_proto::store::LogId;
 
 use crate::raft::agreement::Agreement;
-use dancu_store::testing::defect::{self, Defect};
 
 /// The mark for a request with this commit index. It is never beyond that index.
 ///

@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::level::VERSION_6;
 use dancu_proto::cluster::{Member, NodeRole};
 use dancu_proto::peer;
@@ -52,7 +53,6 @@ use crate::raft::peer::{commit_piggyback, mark};
 use crate::raft::trust::responses::{ResponseCheck, Sent};
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
 use dancu_store::storage::state::Snapshot;
-use dancu_store::testing::defect::{self, Defect};
 
 /// A follower's response.
 pub(super) type AppendResult = Result<openraft::raft::AppendResult<TypeConfig>, RPCError<TypeConfig>>;

@@ -21,6 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::store::Command;
 use dancu_runtime::config::RaftConfig;
 use dancu_runtime::machine;
@@ -32,7 +33,6 @@ use crate::raft::context::Context;
 use crate::raft::error::ProposeError;
 use crate::raft::leader;
 use dancu_store::storage::state::{Commands, Decided, Decider, Making, Readiness, counting_reads};
-use dancu_store::testing::defect::{self, Defect};
 
 /// The interval at which a leader that is waiting for its state checks whether it is still the leader.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::level::CHANGES;
 use dancu_proto::store::{Batch, Command, LogId, Reply};
 use dancu_runtime::config::RaftConfig;
@@ -28,7 +29,6 @@ use crate::raft::convert;
 use crate::raft::error::ProposeError;
 use crate::raft::types::{Proposal, TypeConfig};
 use dancu_store::storage::state::{Commands, Outcome};
-use dancu_store::testing::defect::{self, Defect};
 
 /// If an entry has been in flight for this long, the round trip is considered long, and the next entry is pipelined.
 const PIPELINE_AFTER: Duration = Duration::from_millis(10);

@@ -8,8 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::cluster::{Member, NodeRole};
-use dancu_store::testing::defect::{self, Defect};
 use openraft::errors::{RPCError, Unreachable};
 use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult};
 use parking_lot::Mutex;

@@ -3,6 +3,7 @@
 
 use std::fmt;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::policy::{Policies, budget};
 use dancu_proto::WRITE_LOG;
 use dancu_proto::peer::admin_request;
@@ -194,7 +195,7 @@ impl Who<'_> {
             Self::Anyone => true,
         };
         match self {
-            _ if is_allowed => Verdict::Allowed,
+            _ if is_allowed || (is_learner && defect::has(Defect::TrustedProvince)) => Verdict::Allowed,
             Self::Administrators | Self::AuditReaders | Self::NodesOf(_) if is_learner => {
                 Verdict::UntilRestricted
             }

@@ -113,13 +113,17 @@ impl LicensedView {
     /// See [`LicensedView::failed`].
     pub fn change_request(&self, id: &str, agency: &str) -> Result<Option<FoundRequest>, Status> {
         let row = self.state.change_request(id).map_err(|error| self.failed(&error))?.unwrap_or_default();
-        let Some(request) = row.request else { return Ok(None) };
-        let reach = row.people.iter().map(|uid| self.reach(*uid)).collect::<Result<Vec<_>, _>>()?;
+        let Some(mut request) = row.request else { return Ok(None) };
+        let reach = row.people.iter().map(|uid| self.reach(*uid, &request)).collect::<Result<Vec<_>, _>>()?;
         let role = requests::role(&self.licence, agency, &request, Reach::of_all(reach));
+        if role == Some(Role::Submitter) && !request.fields.is_empty() {
+            let veil = self.veil(request.person_uid)?;
+            request = requests::veiled(request, veil);
+        }
         Ok(role.map(|role| FoundRequest { request, role, people: row.people }))
     }
 
-    fn reach(&self, uid: u64) -> Result<Reach, Status> {
+    fn reach(&self, uid: u64, request: &ChangeRequest) -> Result<Reach, Status> {
         let person =
             match self.state.resolve(&Key::PersonUid(uid).into()).map_err(|error| self.failed(&error))? {
                 Resolved::Found { row, .. } => row.person,
@@ -127,7 +131,9 @@ impl LicensedView {
             };
         let (is_veiled, today) = (self.veil(uid)?.is_drawn(), day_in_viet_nam(now_ms()));
         let unseen = Reach { is_veiled, ..Reach::default() };
-        Ok(person.map_or(unseen, |person| Reach::of(&person, is_veiled, &self.licence, &today)))
+        Ok(person.map_or(unseen, |person| {
+            Reach::of(&person, is_veiled, &self.licence, &today).for_request(request, &person, &self.licence)
+        }))
     }
 
     /// A request as the caller gets it. A reviewer reads personal data in it, so its people are added to the audit record.

@@ -16,13 +16,13 @@
 //! Serving a changed record if the requested fields are still the same. The rejection would then reveal that a particular field
 //! has changed, and a binary search would reveal when. For a gender or a marital status, that gives away the former value.
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{Consistency, ErrorReason, Person, Rejection};
 use tonic::Status;
 
 use super::{LicensedView, Records};
-use dancu_store::testing::defect::{self, Defect};
 
 impl LicensedView {
     /// Whether the caller may see values that have been replaced.

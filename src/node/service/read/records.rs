@@ -12,6 +12,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::book::Index;
 use dancu_domain::command::{Alias, leads_to};
 use dancu_domain::date::day_in_viet_nam;
@@ -31,7 +32,6 @@ use parking_lot::Mutex;
 
 pub(in crate::service) use self::scans::Changes;
 use crate::raft::{AsOf, NameCursor, PlaceFilter, ReadError, Resolved, StateView};
-use dancu_store::testing::defect::{self, Defect};
 
 /// The state at one revision, without what protections hide from the caller. Its methods are those of [`StateView`].
 #[derive(Clone)]

@@ -182,7 +182,8 @@ fn every_flipped_byte_makes_a_segment_count_as_missing_until_it_is_built_again()
     assert!(copy.sealed().check(20..40, Some(&[7; 32])).is_err(), "the catalog has another root");
     fs::remove_file(&path).unwrap();
     assert_eq!(audit.excerpt(LOG, 25, usize::MAX).unwrap().first, 40);
-    assert_eq!(verify::folder(&audit.folder_of(LOG), None).unwrap().unwrap_err().position, 20);
+    let bad = verify::folder(&audit.folder_of(LOG), None).unwrap().unwrap_err();
+    assert_eq!((bad.position, bad.detail.as_str()), (20, "the next file starts with record 40"));
     assert_proved(&copy, &log, 40..60);
     build(&audit, &entry(&log, 20..40), |from| Ok(log.excerpt(from, from + 7))).unwrap();
     assert_whole(&audit, &log, &files);

@@ -24,6 +24,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::store::{LogId, Vote};
 use dancu_runtime::activity::Activity;
 
@@ -32,7 +33,6 @@ use super::table::{Batch, Recovered};
 use super::write_queue::{Drained, Op, Sleep, WriteQueue, index};
 use super::{Done, LogObserver, LogOptions, Shared};
 use crate::storage::error::StorageError;
-use crate::testing::defect::{self, Defect};
 use crate::testing::failpoint::{Failpoint, reached};
 
 /// How long a new commit index waits for a batch before it is written on its own.

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::store::{LogId, Vote};
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -20,7 +21,6 @@ use crate::storage::data_dir::has_identity;
 use crate::storage::error::StorageError;
 use crate::storage::files::fsync_dir;
 use crate::storage::sealing::Keyring;
-use crate::testing::defect::{self, Defect};
 use crate::testing::failpoint::{Failpoint, reached};
 
 impl LogStore {

@@ -21,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::store::{LogId, Vote};
 use parking_lot::Mutex;
 use prost::Message;
@@ -37,7 +38,6 @@ use crate::storage::encryption::Rewrite;
 use crate::storage::error::StorageError;
 use crate::storage::sealing::{AssociatedData, Keyring};
 use crate::storage::stale_tables;
-use crate::testing::defect::{self, Defect};
 
 /// The database's directory in the data directory.
 pub(super) const FOLDER: &str = "raft";

@@ -15,6 +15,7 @@
 
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::level::CHANGES;
 use dancu_proto::store::{Entry, LogId, Membership, Reply, entry};
 use prost::Message;
@@ -30,7 +31,6 @@ use super::prepared::PreparedEntry;
 use super::rows::Written;
 use super::staged::Tables;
 use crate::storage::error::StorageError;
-use crate::testing::defect::{self, Defect};
 
 /// Chain hashes at multiples of this index are kept longer.
 pub(super) const POINT_EVERY: u64 = 64;

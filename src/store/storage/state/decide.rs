@@ -14,6 +14,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::command::{self, Alias, Counters, Effect, View, leads_to};
 use dancu_domain::level;
 use dancu_domain::policy::Policies;
@@ -38,7 +39,6 @@ use super::tables::{
 use super::view::{record, version_of};
 use super::{audit_catalog, compact, expiry, residents, rosters, writes};
 use crate::storage::error::StorageError;
-use crate::testing::defect::{self, Defect};
 
 /// Who decides a batch of commands, which determines the form of the stored replies.
 #[derive(Clone, Copy, PartialEq, Eq)]

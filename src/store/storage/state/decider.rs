@@ -26,6 +26,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::store::{Account, LogId, Reply};
 use dancu_runtime::reads;
 use prost::Message;
@@ -39,7 +40,6 @@ use super::rows::Rows;
 use super::staged::Tables;
 use super::{Live, StateStore, compact, replaced};
 use crate::storage::error::StorageError;
-use crate::testing::defect::{self, Defect};
 
 /// Decides the entries of one leader's term, starting from an applied entry of that term.
 pub struct Decider {

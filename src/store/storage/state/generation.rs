@@ -357,7 +357,7 @@ impl Generation {
         self.db.cf_handle(table.name()).expect("open() opened every table")
     }
 
-    /// [`Defect::SnapshotWithoutRequests`](crate::testing::defect::Defect): empties the request table.
+    /// [`Defect::SnapshotWithoutRequests`](dancu_defects::Defect): empties the request table.
     pub fn forget_requests(&self) -> Result<(), StorageError> {
         for table in [Table::Request, Table::RequestExpiry] {
             let all = self.db.delete_range_cf(self.table(table), &[][..], &[0xff; 64][..]);

@@ -18,13 +18,14 @@
 use std::path::Path;
 use std::{fs, io};
 
+use dancu_defects::{self as defect, Defect};
+
 use super::chain::ChainPoints;
 use super::generation::{self, Generation};
 use super::snapshot::{Snapshot, is_table};
 use super::{Live, StateStore};
 use crate::storage::error::StorageError;
 use crate::storage::{data_dir, files};
-use crate::testing::defect::{self, Defect};
 use crate::testing::failpoint::{Failpoint, reached};
 
 impl StateStore {

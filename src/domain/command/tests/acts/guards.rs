@@ -105,3 +105,47 @@ fn only_its_document_makes_a_marriage_of_one_day_a_repeat() {
     applied(&run_confirmed(&mut r, wedding()));
     assert_eq!(record(&r, 1).marital_status(), MaritalStatus::Married);
 }
+
+#[test]
+fn corrected_birth_date_dates_the_parentage_of_the_parents_too() {
+    let birth_date = Some(date("1995-03-04"));
+    let r = after([
+        born(person("Lê Con", Gender::Male, "1995-01-02"), 2, 1),
+        event(Life::Correction(Correction { person: key(4), birth_date, ..Correction::default() })),
+    ]);
+    let all = [1, 2, 4].into_iter().flat_map(|uid| facts_of(&r, uid));
+    assert_eq!(
+        all.filter(|it| it.kind() == FactKind::Parentage).map(|it| it.since).collect::<Vec<_>>(),
+        [birth_date; 4]
+    );
+}
+
+#[test]
+fn annulled_merge_leaves_no_trace_in_an_annulled_marriage() {
+    let r = after([marries(3, 2, "1990"), merge(1, 3), annuls(1, FactKind::Marriage, 2), annuls_merge(3)]);
+    let spouses = |uid| {
+        facts_of(&r, uid)
+            .iter()
+            .filter(|it| it.kind() == FactKind::Marriage)
+            .map(|it| it.other_uid)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!([1, 2, 3].map(spouses), [vec![], vec![3], vec![2]]);
+}
+
+#[test]
+fn register_book_does_not_continue_from_a_mistyped_number() {
+    use dancu_proto::store::policy_row::Row;
+
+    let mut r = register((0..6).map(|day| citizen("An", Gender::Male, &format!("1960-01-1{day}"))));
+    for (uid, (given, expected)) in
+        (1..).zip([(12, 12), (133, 133), (0, 13), (400, 400), (401, 401), (0, 402)])
+    {
+        applied(&run_confirmed(&mut r, documented(dies(uid, "2026-05-01"), &format!("TLKT {given}/2026"))));
+        let number = r.policy_rows.values().find_map(|it| match &it.row {
+            Some(Row::Act(act)) if act.person_uids == [uid] => Some(act.number),
+            _ => None,
+        });
+        assert_eq!(number, Some(expected));
+    }
+}

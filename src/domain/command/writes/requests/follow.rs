@@ -1,5 +1,6 @@
 //! What an ordinary write does to change requests. Open requests follow their person to a new home, or to the survivor of a merge.
-//! A move that its writer cannot complete is referred to an agency that can. The writer's reply depends on neither.
+//! A move that its writer cannot complete is referred to an agency that can, and that request ends with its stay. The
+//! writer's reply depends on none of this.
 
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::person_key::Key;
@@ -8,13 +9,15 @@ use dancu_proto::registry::{
     ChangeRequestAction as Action, ChangeRequestKind as Kind, ChangeRequestState as State, Event, Move,
     Mover, Person, ResidenceKind, Write,
 };
+use dancu_proto::store::PersonRow;
 
 use super::files::Files;
 use super::{Actor, OPEN_PER_PERSON, people_of};
-use crate::command::events::stay::needs_confirmation;
+use crate::command::events::stay::{is_recorded, needs_confirmation};
 use crate::command::transaction::context::{Applied, WriteContext};
-use crate::command::view::{Effect, Step, View};
+use crate::command::view::{Effect, Step, View, uid_of};
 use crate::date::day_in_viet_nam;
+use crate::facts::stays;
 use crate::level::has_current_rules;
 use crate::protection::Veil;
 use crate::units;
@@ -28,7 +31,9 @@ pub(in crate::command) fn follow<V: View>(
 ) -> Step<V> {
     let change = move_of(write).filter(|_| stamp.origin.licence.is_of_provinces());
     if !has_current_rules(stamp.counters.level)
-        || (change.is_none() && relocated(&applied.effects).next().is_none())
+        || (change.is_none()
+            && relocated(&applied.effects).next().is_none()
+            && awaiting(&applied.effects).next().is_none())
     {
         return Ok(());
     }
@@ -43,7 +48,7 @@ pub(in crate::command) fn follow<V: View>(
             );
         }
     }
-    let mut has_requests = !referrals.is_empty();
+    let mut has_requests = !referrals.is_empty() || awaiting(&applied.effects).next().is_some();
     for person in relocated(&applied.effects) {
         has_requests |= !files.about(person.uid)?.is_empty();
     }
@@ -56,11 +61,31 @@ pub(in crate::command) fn follow<V: View>(
             files.reassign(filed, if person.merged_into == 0 { person.uid } else { person.merged_into })?;
         }
     }
+    for (before, after) in awaiting(&applied.effects) {
+        for mut filed in files.about(uid_of(after))?.into_iter().filter(|it| it.request.kind() == Kind::Stay)
+        {
+            let stay = filed.request.write.as_ref().and_then(move_of);
+            if stay
+                .is_some_and(|(_, stay)| is_recorded(&before.facts, stay) && !is_recorded(&after.facts, stay))
+            {
+                Actor::of(view, stamp).step(&mut filed, Action::Withdraw, "", State::Withdrawn);
+                files.save(filed)?;
+            }
+        }
+    }
     for (kind, uid, write) in referrals {
         refer(&mut files, &Actor::of(view, stamp), kind, uid, write)?;
     }
     applied.effects.append(&mut files.effects);
     Ok(())
+}
+
+/// The old and the new rows of the changed people who had an unconfirmed stay.
+fn awaiting(effects: &[Effect]) -> impl Iterator<Item = (&PersonRow, &PersonRow)> {
+    effects.iter().filter_map(|effect| {
+        let Effect::PutPerson { row, previous: Some(previous) } = effect else { return None };
+        previous.facts.iter().any(stays::is_unconfirmed).then_some((&**previous, &**row))
+    })
 }
 
 /// The new records of the people who have moved to another unit, or have been merged.

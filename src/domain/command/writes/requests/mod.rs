@@ -16,6 +16,7 @@ mod follow;
 #[cfg(test)]
 mod tests;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::{Message, api};
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
@@ -278,7 +279,7 @@ impl<V: View> Desk<'_, '_, V> {
     fn decide(&mut self, asked: &DecideChangeRequestRequest) -> Taken<V, (Filed, Option<Applied>)> {
         let mut filed = self.files.get(&asked.id)?.ok_or_else(requests::unknown)?;
         let role = self.role(&filed)?.ok_or_else(requests::unknown)?;
-        let (action, state, note) = (asked.action(), filed.request.state(), asked.note.as_str());
+        let (action, state, note) = (asked.action(), self.state(&filed, role)?, asked.note.as_str());
         let last = filed.request.steps.last().cloned().unwrap_or_default();
         if action != Action::Withdraw {
             let is_about_write =
@@ -374,7 +375,7 @@ impl<V: View> Desk<'_, '_, V> {
         self.check_officer()?;
         let approver = self.actor.context;
         let is_same = proposer.officer_id.to_lowercase() == approver.officer_id.to_lowercase();
-        if is_same && proposer.agency_id == approver.agency_id {
+        if is_same && proposer.agency_id == approver.agency_id && !defect::has(Defect::OwnApproval) {
             let detail = api::CHANGE_REQUEST_SAME_OFFICER;
             return Err(reject(ErrorReason::OperationNotPermitted, "context.officer_id", detail).into());
         }
@@ -438,13 +439,28 @@ impl<V: View> Desk<'_, '_, V> {
         (person, reach)
     }
 
+    /// The state of a request as the caller sees it.
+    fn state(&self, filed: &Filed, role: Role) -> Step<V, State> {
+        if role == Role::Reviewer || self.at.origin.licence.sees_protected() {
+            return Ok(filed.request.state());
+        }
+        let veil = Veil::of(
+            &self.files.person(filed.request.person_uid)?,
+            &day_in_viet_nam(self.at.counters.time_ms),
+        );
+        Ok(requests::veiled(filed.request.clone(), veil).state())
+    }
+
     /// Whether the caller may read every person of a request.
     fn reads_all(&self, filed: &Filed) -> Step<V, bool> {
         Ok(self.people(filed)?.into_iter().all(|person| self.seen(person).1.is_covered))
     }
 
     fn role(&self, filed: &Filed) -> Step<V, Option<Role>> {
-        let reach = Reach::of_all(self.people(filed)?.into_iter().map(|person| self.seen(person).1));
+        let seen = self.people(filed)?.into_iter().map(|person| self.seen(person));
+        let reach = Reach::of_all(
+            seen.map(|(person, reach)| reach.for_request(&filed.request, &person, self.at.origin.licence)),
+        );
         Ok(requests::role(self.at.origin.licence, &self.actor.context.agency_id, &filed.request, reach))
     }
 }

@@ -17,6 +17,7 @@
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::peer::StateMark;
 use dancu_runtime::background::Caller;
 use dancu_runtime::{machine, reads};
@@ -32,7 +33,6 @@ use crate::raft::state_machine::MAX_INLINE_BYTES;
 use crate::raft::types::{LogId, Payload, Proposal, TypeConfig, Vote};
 use crate::raft::{convert, leader};
 use dancu_store::storage::log::LogEntry;
-use dancu_store::testing::defect::{self, Defect};
 
 /// The requests of one append stream to which Raft has not responded yet, in order.
 #[derive(Default)]

@@ -13,6 +13,7 @@ mod scan;
 
 use std::sync::Arc;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_messages::{Message, Text, api};
 use tonic::Status;
 
@@ -32,7 +33,6 @@ use dancu_runtime::machine::{self, now_ms};
 use crate::service::lookup::Lookup;
 use crate::service::read::LicensedView;
 use crate::service::status;
-use dancu_store::testing::defect::{self, Defect};
 
 /// The maximum number of months in one request for events.
 const MONTHS: u32 = 120;

@@ -7,11 +7,10 @@
 //! * A token is returned only if the verification succeeds, or if the caller sent it. Otherwise a mistyped number would give the
 //!   caller a stranger's token.
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::policy::Licence;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{KeyResolution, PersonKey, Standing};
-
-use dancu_store::testing::defect::{self, Defect};
 
 /// The result in the audit record of a verification that failed only because the policy requires a living person.
 pub const NOT_LIVING: &str = "NOT_LIVING";

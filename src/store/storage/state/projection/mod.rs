@@ -24,13 +24,13 @@ mod summary;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
+use dancu_defects::{self as defect, Defect};
 use dancu_domain::fields::Fields;
 use dancu_proto::store::{PersonRow, PersonalIdRow};
 
 use self::ids::IdIndex;
 use self::pages::Pages;
 use super::tables::{PERSONAL_IDS, Table, id_of};
-use crate::testing::defect::{self, Defect};
 
 /// The memory that is set aside for a person's id and summary, in bytes.
 pub(super) const BYTES_PER_PERSON: u64 = 100;

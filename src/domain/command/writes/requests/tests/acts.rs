@@ -35,7 +35,7 @@ fn unconfirmed_residence_replaces_nothing_and_is_confirmed_alone() {
 }
 
 #[test]
-fn stay_that_was_corrected_or_annulled_cannot_be_approved() {
+fn stay_that_was_corrected_or_annulled_no_longer_awaits_approval() {
     let stay = |until| timelines::stays(3, "Số 7", "2024-06-01", until);
     for later in [stay("2024-08"), timelines::annuls(3, FactKind::TemporaryResidence, 0)] {
         let mut r = registry();
@@ -43,7 +43,7 @@ fn stay_that_was_corrected_or_annulled_cannot_be_approved() {
         assert!(applied(&life_events::run(&mut r, later)).2);
         let (id, changed) = (r.requests().remove(0).id, r.persons[&3].clone());
         assert_eq!(r.step(NEIGHBOR, &id, Action::Approve), Err(ErrorReason::ChangeRequestState));
-        assert_eq!((r.step(NEIGHBOR, &id, Action::Reject), &r.persons[&3]), (Ok(State::Rejected), &changed));
+        assert_eq!((r.requests()[0].state(), &r.persons[&3]), (State::Withdrawn, &changed));
     }
 }
 
@@ -138,4 +138,45 @@ fn host_commune_gets_only_the_days_that_were_confirmed() {
         ["00008", HERE].map(|it| r.send(CLERK, settles(it)).err()),
         [Some(ErrorReason::EventConflict), None]
     );
+}
+
+#[test]
+fn host_commune_decides_only_reports_about_the_stay() {
+    let (mut r, stay) = (registry(), |since| timelines::stays(3, "Số 7", since, "2027-08"));
+    let open = |r: &Register| r.requests().into_iter().find(requests::is_open).unwrap().id;
+    r.send(CLERK, stay("2026-06")).unwrap();
+    r.step(NEIGHBOR, &open(&r), Action::Approve).unwrap();
+    r.send(CLERK, stay("2010")).unwrap();
+    for id in [open(&r), r.report(3).unwrap().id, r.propose(NEIGHBOR, dies(3)).unwrap().id] {
+        assert_eq!(r.step(CHIEF, &id, Action::Reject), Err(ErrorReason::ChangeRequestUnknown));
+        assert_eq!(r.step(NEIGHBOR, &id, Action::Reject), Ok(State::Rejected));
+    }
+    let id = r.report_of(3, &[PersonField::TemporaryResidences]).unwrap().id;
+    assert_eq!(r.step(CLERK, &id, Action::Accept), Ok(State::UnderReview));
+}
+
+#[test]
+fn reporter_cannot_tell_whether_a_hidden_field_was_corrected() {
+    let [corrected, rejected] = [true, false].map(|is_right| {
+        let mut r = registry();
+        applied(&life_events::run(&mut r, hide(1)));
+        let id = r.report_of(1, &[PersonField::PermanentResidence]).unwrap().id;
+        let state = if is_right {
+            r.correct(GUARD, &id, moves(1, ResidenceKind::Permanent, THERE, ""))
+        } else {
+            r.step(GUARD, &id, Action::Reject)
+        };
+        assert_eq!(state == Ok(State::Applied), is_right);
+        let licence = r.policies().covering("BANK", &context(), r.counters.time_ms).unwrap();
+        let request = requests::veiled(r.requests().remove(0), Veil::of(&record(&r, 1), &TODAY));
+        let withdrawal = Command {
+            context: Some(RequestContext { agency_id: "BANK".into(), ..context() }),
+            op: Some(command::Op::DecideChangeRequest(step(&id, Action::Withdraw).into())),
+            licensed: true,
+            ..Command::default()
+        };
+        let Ok(decision) = crate::command::decide(&r, r.counters, &withdrawal);
+        (requests::shown(request, Role::Submitter, &licence, "BANK"), decision.reply.reply)
+    });
+    assert_eq!(corrected, rejected);
 }

@@ -25,6 +25,7 @@ mod secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dancu_defects::Defect;
 use dancu_domain::matching;
 use dancu_domain::population::{PEOPLE, Population};
 use dancu_domain::statistics::FIELDS;
@@ -50,7 +51,6 @@ use super::questions::{
 };
 use super::types::{KnownValues, Types, with_field_of};
 use super::{raw, *};
-use dancu_store::testing::defect::Defect;
 
 /// The number of seeds in a default run, starting at 1.
 const SEEDS: u64 = 300;

@@ -1,6 +1,6 @@
 //! Injected bugs, which prove that the tests can fail. They are compiled only into unit tests and into builds with the feature
 //! `seeded-defects`, never into a production node. The environment variable `DANCU_DEFECT` activates one of them.
-//! `scripts/defects` activates each bug in turn and runs the tests that must catch it. `docs/dev/injected-bugs.md` lists the bugs.
+//! `scripts/defects` activates each bug in turn and runs the tests that must catch it. `docs/dev/evidence.md` names those tests.
 
 /// The bugs that can be injected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,66 +77,85 @@ pub enum Defect {
     CommitFromMark,
     /// Like `CommitFromMark`, but the receiver drops the request if that entry is from a later leader.
     CommitFromEarlierMark,
+    /// A revision that a recovery has lost counts as reached.
+    LostRevisionExists,
+    /// A response does not wait until its audit record is durable.
+    ReplyBeforeAudit,
+    /// Every tenth write has no audit record.
+    UnauditedWrite,
+    /// Requests wait instead of being shed.
+    QueuedOverload,
+    /// A new fact comes last, whatever its date.
+    FactsByArrival,
+    /// An annulment leaves the fact of the other person in force.
+    OneSidedAnnulment,
+    /// Every certificate may call every method.
+    AnyRole,
+    /// Revocation lists are not applied.
+    IgnoredRevocation,
+    /// Every agency has every operation.
+    AnyOperation,
+    /// A node ignores the failed attempts that the cluster has counted.
+    ForgottenGuesses,
+    /// An agency's daily quota is not enforced.
+    UnlimitedQuota,
+    /// The log is archived only once an hour.
+    LateBackup,
+    /// A request can declare its own officer as proven.
+    StatedOfficer,
+    /// An officer's daily limit is not enforced.
+    UnlimitedOfficer,
+    /// An officer can approve their own proposal.
+    OwnApproval,
+    /// The signature of an ID token is not checked.
+    UnsignedToken,
+    /// The link of a local console admits any number of browsers.
+    ReusableLink,
+    /// A gateway can act as any agency.
+    UnlistedGateway,
+    /// A support bundle has the log lines as they are.
+    UnredactedBundle,
+    /// A provincial node may send whatever a voter may.
+    TrustedProvince,
+    /// Audit records are not compared with their signed checkpoint.
+    UncomparedCheckpoint,
+    /// The cipher of the files does nothing.
+    PlaintextFiles,
+    /// A backup's objects also have their plaintext.
+    PlaintextBackup,
+    /// A restore does not repeat later suspensions.
+    RevivedAccess,
+    /// A recovered cluster serves agencies before it is confirmed.
+    UnconfirmedRecovery,
+    /// The signature of a receipt is not checked.
+    UnsignedReceipt,
 }
 
-#[cfg(any(test, feature = "test-util", feature = "seeded-defects"))]
 impl Defect {
-    /// Its name in `DANCU_DEFECT`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::NoLogFsync => "no-log-fsync",
-            Self::NoVoteFsync => "no-vote-fsync",
-            Self::AckBeforeCommit => "ack-before-commit",
-            Self::LocalLeaderRead => "local-leader-read",
-            Self::LeaseRead => "lease-read",
-            Self::ApplyInTwoBatches => "apply-in-two-batches",
-            Self::SnapshotWithoutRequests => "snapshot-without-requests",
-            Self::NoRequestTable => "no-request-table",
-            Self::IgnoredChecksum => "ignored-checksum",
-            Self::ReusedNodeId => "reused-node-id",
-            Self::DecidesOnApplied => "decides-on-applied",
-            Self::DecisionsOutliveLeadership => "decisions-outlive-leadership",
-            Self::ReplyBeforeCommit => "reply-before-commit",
-            Self::UnconfirmedReadIndex => "unconfirmed-read-index",
-            Self::FormerVoters => "former-voters",
-            Self::AppliedReadIndex => "applied-read-index",
-            Self::IgnoredLogEnd => "ignored-log-end",
-            Self::OneVoterSet => "one-voter-set",
-            Self::IgnoredLineage => "ignored-lineage",
-            Self::UncomparedStates => "uncompared-states",
-            Self::AckAcrossStates => "ack-across-states",
-            Self::ReasonsForAll => "reasons-for-all",
-            Self::FiguresOfAnyMoment => "figures-of-any-moment",
-            Self::HistoryForAll => "history-for-all",
-            Self::StandingForAll => "standing-for-all",
-            Self::TokenOnMismatch => "token-on-mismatch",
-            Self::TokenOfSurvivor => "token-of-survivor",
-            Self::UnveiledPast => "unveiled-past",
-            Self::UnveiledHousehold => "unveiled-household",
-            Self::UnveiledResidents => "unveiled-residents",
-            Self::FencesProduction => "fences-production",
-            Self::UndrainedRemoval => "undrained-removal",
-            Self::BelievedLearner => "believed-learner",
-            Self::StaleProjection => "stale-projection",
-            Self::CommitFromMark => "commit-from-mark",
-            Self::CommitFromEarlierMark => "commit-from-earlier-mark",
+    /// Its name in `DANCU_DEFECT`, such as `no-log-fsync`.
+    pub fn name(self) -> String {
+        let mut name = String::new();
+        for letter in format!("{self:?}").chars() {
+            name.extend((letter.is_ascii_uppercase() && !name.is_empty()).then_some('-'));
+            name.push(letter.to_ascii_lowercase());
         }
+        name
     }
 }
 
 /// Whether an injected bug is active, which it never is without the feature.
-#[cfg(not(any(test, feature = "test-util", feature = "seeded-defects")))]
+#[cfg(not(feature = "test-util"))]
 #[inline]
 pub fn has(_: Defect) -> bool {
     false
 }
 
 /// Whether an injected bug is active.
-#[cfg(any(test, feature = "test-util", feature = "seeded-defects"))]
+#[cfg(feature = "test-util")]
 pub fn has(defect: Defect) -> bool {
     static NAMED: std::sync::OnceLock<String> = std::sync::OnceLock::new();
     let named = NAMED.get_or_init(|| std::env::var("DANCU_DEFECT").unwrap_or_default());
-    named == defect.name()
+    !named.is_empty() && *named == defect.name()
 }
 
 /// [`Defect::LeaseRead`]: whether the leader recently confirmed its leadership. If not, the caller must confirm it now.
