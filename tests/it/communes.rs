@@ -252,3 +252,39 @@ async fn slips_of_a_commune_are_noticed_before_approval_and_leave_its_counts() {
     chief.does(&["request", "approve", &proposed("merge|--keep|uid=4|--duplicate|uid=5")]);
     assert_eq!(monthly(&clerk), "event,month,people birth,2026-05,1");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_is_hidden_from_a_host_commune_and_a_hidden_correction_from_its_reporter() {
+    let cluster = Cluster::start(1, 0).await;
+    let [registrar, bank, clerk, _] = agencies(&cluster);
+    let run = |who: &Clerk, line: &str| who.does(&line.replace('@', PERSON).split('|').collect::<Vec<_>>());
+    let report = |field: &str| {
+        run(&bank, &format!("request|report|@|--fields|{field}|--evidence|a bill"))["request"]["id"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    };
+    create(&registrar, "Lan", PERSON, "00004");
+    run(&registrar, "event|move|--id|@|--to|phường Hoàn Kiếm, Hà Nội|--kind|current");
+    let (of_home, of_stay) = (report("permanent_residence"), report("current_residence"));
+    let queue = run(&clerk, "request|list").to_string();
+    assert!(queue.contains(&of_stay) && !queue.contains(&of_home), "{queue}");
+
+    let root = cluster.certified.root().to_str().unwrap();
+    let issued = command::json(
+        &mut command::dancu(["--json", "certs", "issue", "--folder", root, "officer", "G01.BV", "1"]),
+        0,
+    );
+    let guard = Clerk::at_address(&cluster.fleet.nodes[0].client_address()).with([
+        "--tls",
+        issued["tls"].as_str().unwrap(),
+        "--purpose",
+        "protection",
+        "--basis",
+        "law",
+    ]);
+    run(&guard, "person|protect|@|--hide|whereabouts|--decision|1/QĐ-BV|--until|31/12/2399");
+    run(&guard, &format!("event|move|--id|@|--to|phường Bến Thành, Hồ Chí Minh|--corrects|{of_home}"));
+    let state = |who| run(who, &format!("request|show|{of_home}"))["request"]["state"].clone();
+    assert_eq!([&guard, &bank].map(state), ["applied", "rejected"]);
+}
