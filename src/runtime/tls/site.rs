@@ -36,7 +36,7 @@ impl SiteTls {
     /// Reads the files again.
     ///
     /// # Errors
-    /// As [`SiteTls::load`]. The earlier certificate then stays in use. Also if the new one has expired, or soon will.
+    /// As [`SiteTls::load`]. The earlier certificate then stays in use. One that has expired, or soon will, is used but reported.
     pub fn reload(&self) -> Result<(), String> {
         let (acceptor, validity) = acceptor(&self.certificate, &self.key)?;
         *self.acceptor.lock() = acceptor;
