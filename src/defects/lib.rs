@@ -129,6 +129,12 @@ pub enum Defect {
     UnconfirmedRecovery,
     /// The signature of a receipt is not checked.
     UnsignedReceipt,
+    /// The leader uses its own clock, however far it is from those of the other voters.
+    TrustedClock,
+    /// The leader asks every provincial node for its clock before it proposes an entry.
+    AwaitedProvince,
+    /// Bulk work keeps waiting for a node that has fallen silent.
+    AwaitedSilentNode,
 }
 
 impl Defect {

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::peer::ConfirmRequest;
 use dancu_runtime::machine::{Moment, now_ms};
 use futures::stream::{FuturesUnordered, StreamExt};
@@ -73,6 +74,11 @@ impl Clocks {
 impl Context {
     /// The timestamp for an entry proposed now; `None` if this node cannot act as the leader at the moment.
     pub async fn entry_time(&self) -> Option<u64> {
+        if defect::has(Defect::AwaitedProvince) {
+            for (learner, _) in leader::others(&self.raft).filter(|(_, votes)| !votes) {
+                drop(timeout(ROUND_TIMEOUT, self.calls.confirm(&learner, ConfirmRequest::default())).await);
+            }
+        }
         let agreed = || self.calls.clocks.agreed(&self.raft);
         if let Some(agreed) = agreed() {
             return Some(agreed);
@@ -100,7 +106,7 @@ fn agreed(own: u64, mut all: Vec<u64>) -> u64 {
     all.push(own);
     all.sort_unstable();
     let median = all[(all.len() - 1) / 2];
-    if own.abs_diff(median) > TOLERANCE_MS { median } else { own }
+    if own.abs_diff(median) > TOLERANCE_MS && !defect::has(Defect::TrustedClock) { median } else { own }
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use std::pin::pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
@@ -112,7 +113,8 @@ impl Pace {
     }
 
     fn is_awaited(&self, index: u64) -> bool {
-        self.matched.is_some_and(|(matched, _)| matched < index) && self.balance() > 0.0
+        self.matched.is_some_and(|(matched, _)| matched < index)
+            && (self.balance() > 0.0 || defect::has(Defect::AwaitedSilentNode))
     }
 }
 
