@@ -49,9 +49,14 @@ pub fn text(facts: &[Fact]) -> String {
     )
 }
 
-/// Describes the facts that the write at a revision recorded, ended, corrected or annulled.
-pub(crate) fn changed_at(facts: &[Fact], revision: u64, names: &HashMap<u64, String>) -> String {
-    let is_changed = |fact: &&Fact| {
+/// Describes the facts that the write at a revision recorded, ended, corrected or annulled, and those that it took over.
+pub(crate) fn changed_at(
+    facts: &[Fact],
+    revision: u64,
+    taken: &[&Fact],
+    names: &HashMap<u64, String>,
+) -> String {
+    let is_changed = |fact: &Fact| {
         let ends = fact.ends.iter().flat_map(|end| [&end.recorded, &end.annulled]);
         ends.chain([&fact.recorded, &fact.corrected, &fact.annulled])
             .flatten()
@@ -71,7 +76,12 @@ pub(crate) fn changed_at(facts: &[Fact], revision: u64, names: &HashMap<u64, Str
             [value, period, end].into_iter().filter(|part| !part.is_empty() && part != "?").collect();
         (!parts.is_empty()).then(|| format!("{name}: {}", parts.join(", ")))
     };
-    facts.iter().filter(is_changed).filter_map(describe).collect::<Vec<_>>().join("; ")
+    facts
+        .iter()
+        .filter(|fact| is_changed(fact) || taken.contains(fact))
+        .filter_map(describe)
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 fn row(fact: &Fact, names: &HashMap<u64, String>) -> Row {
@@ -177,6 +187,6 @@ mod tests {
             ("2010-01-02||marriage 1|Hoa", true),
         ];
         assert_eq!(cells, expected.map(|(text, is_void)| (text.to_owned(), is_void)));
-        assert_eq!(changed_at(&facts, 9, &HashMap::new()), "marriage 1: uid=8, 2010-01-02, ANNULLED");
+        assert_eq!(changed_at(&facts, 9, &[], &HashMap::new()), "marriage 1: uid=8, 2010-01-02, ANNULLED");
     }
 }

@@ -18,9 +18,9 @@ use std::collections::{BTreeSet, HashMap};
 use dancu_client::Client;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AnnulledKind, Annulment, Consistency, Credential, EndCause, FactKind, MaritalStatus, Person, PersonField,
-    PersonStatus, PersonVersion, PhysicalStatus, PhysicalStatusKind, Protection, ReadOptions, RelatedPerson,
-    RelationKind, RequestContext,
+    AnnulledKind, Annulment, Consistency, Credential, EndCause, Fact, FactKind, MaritalStatus, Person,
+    PersonField, PersonStatus, PersonVersion, PhysicalStatus, PhysicalStatusKind, Protection, ReadOptions,
+    RelatedPerson, RelationKind, RequestContext,
 };
 use serde_json::{Map, Value, json};
 
@@ -159,7 +159,8 @@ fn line(
     let change =
         earlier.map_or_else(|| tr(oldest).to_owned(), |earlier| change(earlier, version, names, ends));
     let revision = version.person.as_ref().map_or(0, |person| person.record_revision);
-    let facts = crate::facts::changed_at(&version.facts, revision, names);
+    let taken = earlier.map_or_else(Vec::new, |earlier| taken_over(earlier, version));
+    let facts = crate::facts::changed_at(&version.facts, revision, &taken, names);
     let restored = version.person.iter().flat_map(restored_protections);
     let restored = restored.map(|it| localize(m::HistoryProtectionRestored { decision: &it.decision }));
     let change = annulled
@@ -212,6 +213,17 @@ fn restored_protections(person: &Person) -> impl Iterator<Item = &Protection> {
     person.protections.iter().filter(move |it| revision != 0 && it.restored_into_revision == revision)
 }
 
+/// Returns the facts that a merge has brought from a duplicate. They are new in the later version, but an earlier write recorded them.
+fn taken_over<'a>(earlier: &PersonVersion, later: &'a PersonVersion) -> Vec<&'a Fact> {
+    let recorded = |fact: &Fact| fact.recorded.as_ref().map_or(0, |source| source.revision);
+    let revision = later.person.as_ref().map_or(0, |person| person.record_revision);
+    let is_new =
+        |fact: &Fact| !earlier.facts.iter().any(|it| it.kind == fact.kind && recorded(it) == recorded(fact));
+    let is_taken =
+        |fact: &&Fact| later.annuls.is_none() && (1..revision).contains(&recorded(fact)) && is_new(fact);
+    later.facts.iter().filter(is_taken).collect()
+}
+
 /// Describes what the author of the later of two consecutive versions changed.
 fn change(
     earlier: &PersonVersion,
@@ -219,12 +231,14 @@ fn change(
     names: &HashMap<u64, String>,
     ends: &MarriageEnds,
 ) -> String {
+    let is_merge = !taken_over(earlier, later).is_empty();
     let [mut earlier, mut later] = [earlier, later].map(|version| version.person.clone().unwrap_or_default());
     let restored: Vec<i32> = restored_protections(&later).map(|it| it.kind).collect();
     for person in [&mut earlier, &mut later] {
         person.protections.retain(|it| !restored.contains(&it.kind));
     }
-    describe_changes(&earlier, &later, names, ends)
+    let events = if is_merge { vec![m::HISTORY_EVENT_DUPLICATE] } else { events(&earlier, &later, ends) };
+    describe_changes(&earlier, &later, names, events)
 }
 
 /// Describes the event that a version annuls, and the grounds for the annulment.
@@ -251,9 +265,9 @@ fn describe_changes(
     before: &Person,
     after: &Person,
     names: &HashMap<u64, String>,
-    ends: &MarriageEnds,
+    events: Vec<Text>,
 ) -> String {
-    let events: Vec<&str> = events(before, after, ends).into_iter().map(tr).collect();
+    let events: Vec<&str> = events.into_iter().map(tr).collect();
     let (earlier, later) = (fields(before), fields(after));
     let changed: BTreeSet<&String> = earlier.keys().chain(later.keys()).collect();
     let changed = changed.into_iter().filter(|field| earlier.get(*field) != later.get(*field));
@@ -438,6 +452,25 @@ mod tests {
     }
 
     #[test]
+    fn facts_from_a_duplicate_are_attributed_to_the_merge() {
+        let before = version(&json!({ "record_revision": 5 }));
+        let change = |person: Value, recorded: u64| {
+            let fact = json!({ "kind": "marriage", "number": 1, "since": "2001", "recorded": { "revision": recorded } });
+            let after = PersonVersion { facts: vec![json::read_value(&fact).unwrap()], ..version(&person) };
+            assert!(taken_over(&after, &after).is_empty());
+            line(&after, Some(&before), &HashMap::new(), &MarriageEnds::default()).change
+        };
+        assert_eq!(change(json!({ "record_revision": 9 }), 3), "merge of a duplicate. marriage 1: 2001");
+        let moved = json!({ "record_revision": 9, "permanent_residence": home("00070", UnitEdition::V34) });
+        for (recorded, event) in
+            [(3, "merge of a duplicate: "), (7, "merge of a duplicate: "), (9, "move: "), (0, "move: ")]
+        {
+            let shown = change(moved.clone(), recorded);
+            assert!(shown.starts_with(event), "{recorded}: {shown}");
+        }
+    }
+
+    #[test]
     fn expired_credential_does_not_read_valid() {
         let card =
             json!({ "type": "passport", "number": "C1", "status": "valid", "expires_on": "2020-01-09" });
@@ -499,7 +532,7 @@ mod tests {
 
     fn describe_changes(before: &Person, after: &Person) -> String {
         let names = HashMap::from([(8, "Lê An".to_owned())]);
-        super::describe_changes(before, after, &names, &MarriageEnds::default())
+        super::describe_changes(before, after, &names, events(before, after, &MarriageEnds::default()))
     }
 
     #[test]

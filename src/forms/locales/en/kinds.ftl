@@ -170,7 +170,7 @@ contact-email-hint = separated by commas
 merge-title = Merge two records of one person
 merge-keep-help = The record that stays: a personal ID, a CMND number or uid=NUMBER
 merge-keep-label = The record that stays
-merge-duplicate-help = The duplicate, of which only the numbers, documents and family links are taken over: a personal ID, a CMND number or uid=NUMBER
+merge-duplicate-help = The duplicate, of which only the numbers, documents, family links and dated facts are taken over: a personal ID, a CMND number or uid=NUMBER
 merge-duplicate-label = The duplicate, whose numbers then lead to the other record
 
 ## dancu event annul-death

@@ -170,7 +170,7 @@ contact-email-hint = cách nhau bằng dấu phẩy
 merge-title = Hợp nhất hồ sơ trùng
 merge-keep-help = Hồ sơ được giữ: số định danh, số CMND hoặc uid=SỐ
 merge-keep-label = Hồ sơ được giữ
-merge-duplicate-help = Hồ sơ trùng, chỉ các số, giấy tờ và quan hệ gia đình được chuyển sang hồ sơ được giữ: số định danh, số CMND hoặc uid=SỐ
+merge-duplicate-help = Hồ sơ trùng, chỉ các số, giấy tờ, quan hệ gia đình và sự kiện có ghi ngày được chuyển sang hồ sơ được giữ: số định danh, số CMND hoặc uid=SỐ
 merge-duplicate-label = Hồ sơ trùng, các số sau đó dẫn đến hồ sơ được giữ
 
 ## dancu event annul-death

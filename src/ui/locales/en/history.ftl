@@ -39,6 +39,7 @@ history-event-personal-id = new personal ID
 history-event-credentials = documents
 history-event-eid = electronic identity account
 history-event-merge = merged into another record
+history-event-duplicate = merge of a duplicate
 
 ## Changed values
 

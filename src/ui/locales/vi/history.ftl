@@ -39,6 +39,7 @@ history-event-personal-id = cấp số định danh
 history-event-credentials = giấy tờ
 history-event-eid = tài khoản định danh điện tử
 history-event-merge = hợp nhất vào hồ sơ khác
+history-event-duplicate = hợp nhất hồ sơ trùng
 
 ## Changed values
 
