@@ -142,7 +142,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} decided a write differently from the leader"
-          description: Compare `dancu cluster status` on all nodes. If one differs, remove it, empty its data directory and add it again.
+          description: Compare `dancu cluster status` on all nodes. If one differs, remove it, run `dancu audit salvage`, empty its data directory and add it again.
 
       - alert: DancuProvinceRefused
         expr: increase(dancu_peer_denials_total[15m]) > 0

@@ -11,7 +11,7 @@ mod enroll;
 mod join;
 pub(crate) mod members;
 mod pairing;
-mod remove;
+pub(crate) mod remove;
 mod restrict;
 mod revocations;
 mod upgrade;

@@ -46,7 +46,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     }
 }
 
-fn load(file: Option<&Path>) -> Result<NodeConfig, Failure> {
+pub(crate) fn load(file: Option<&Path>) -> Result<NodeConfig, Failure> {
     Environment::current().load(file).map_err(|error| Failure::Input(localize(error.message())))
 }
 

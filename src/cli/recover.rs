@@ -101,7 +101,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
     }
 }
 
-fn refused(error: &StorageError) -> Failure {
+pub(crate) fn refused(error: &StorageError) -> Failure {
     match error {
         StorageError::Identity { .. } | StorageError::Keys { .. } => Failure::Input(error.to_string()),
         error => Failure::Fault(error.to_string()),

@@ -8,8 +8,9 @@
 use dancu_proto::cluster::{
     DigestRequest, DigestResponse, HoldLevelResponse, InitResponse, Member, NodeAssignment,
     ReadDiagnosticsRequest, ReadDiagnosticsResponse, ReadRecoveryResponse, RemoveNodeRequest,
-    RemoveNodeResponse, RestrictRequest, Restriction, RotateReceiptKeyResponse, StatusResponse,
-    SupplyAuditRecordsRequest, SupplyAuditRecordsResponse, WithdrawReceiptKeysResponse,
+    RemoveNodeResponse, RestrictRequest, Restriction, RotateReceiptKeyResponse, SalvageAuditRecordsRequest,
+    SalvageAuditRecordsResponse, StatusResponse, SupplyAuditRecordsRequest, SupplyAuditRecordsResponse,
+    WithdrawReceiptKeysResponse,
 };
 
 use super::retry::Kind;
@@ -125,6 +126,13 @@ calls! {
     /// `CLUSTER_STATE` if the responding node does not vote; an unknown outcome when the response was lost.
     operate supply_audit_records(request: SupplyAuditRecordsRequest) -> SupplyAuditRecordsResponse =
         SupplyAuditRecords(SupplyAuditRecordsRequest { ..request });
+
+    /// Extends a voter's copy of a removed node's audit log.
+    ///
+    /// # Errors
+    /// `CLUSTER_STATE` if the responding node does not vote or rejects the records; an unknown outcome when the response was lost.
+    operate salvage_audit_records(request: SalvageAuditRecordsRequest) -> SalvageAuditRecordsResponse =
+        SalvageAuditRecords(SalvageAuditRecordsRequest { ..request });
 
     /// Describes the recovery or restore by which this cluster took over the registry of an earlier cluster.
     ///

@@ -11,7 +11,7 @@ use dancu::config::Role;
 use dancu::proto::cluster::NodeState;
 use dancu::testing::{Wrong, falsify};
 use dancu_harness::distance::{Distance, apart};
-use dancu_harness::{Cluster, Place, TIMEOUT, damage, eventually};
+use dancu_harness::{Cluster, Place, TIMEOUT, command, damage, eventually};
 use rand::RngExt as _;
 use rand::seq::SliceRandom as _;
 use rand_chacha::ChaCha8Rng;
@@ -392,8 +392,9 @@ impl Lab {
             (!ids.into_iter().any(|id| id == old)).then_some(())
         })
         .await;
+        self.cluster.node(node).kill()?;
+        self.salvage(node).await?;
         let process = self.cluster.node(node);
-        process.kill()?;
         process.wipe()?;
         process.start()?;
         self.serves_again(node, Fault::Replace)?;
@@ -419,6 +420,30 @@ impl Lab {
             return Err(RunError::Broken(format!("replace: the new node has the id {old} of the old one")));
         }
         Ok(cuts)
+    }
+
+    /// Gives the voters the audit records of a removed node, as the manual requires before its data directory is wiped.
+    async fn salvage(&self, node: usize) -> Result<(), RunError> {
+        // Another fault may have cut off a voter, or cost the cluster its quorum.
+        let (nodes, deadline, mut voter) = (&self.cluster.fleet.nodes, Instant::now() + 3 * TIMEOUT, node);
+        loop {
+            voter = (voter + 1) % CENTRAL;
+            if voter == node {
+                continue;
+            }
+            let mut salvage =
+                command::dancu(["audit", "salvage", "-e", &nodes[voter].client_address(), "--config"]);
+            let output = tokio::task::block_in_place(|| salvage.arg(nodes[node].config_file()).output())?;
+            let (code, printed, error) = command::ended(output);
+            // The manual states this limit.
+            if code == 0 || error.contains("never committed a checkpoint") {
+                return Ok(());
+            }
+            if Instant::now() >= deadline {
+                return Err(RunError::Broken(format!("salvaging an audit log failed: {printed}{error}")));
+            }
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
     }
 
     /// Flips a bit in the log of a stopped node. The node must refuse to start, and is replaced.

@@ -1,4 +1,4 @@
-//! Tests that the audit trail survives the loss of all disks, except for the last seconds, which the restore reports.
+//! Tests that the audit trail survives the loss of a node, and that of all disks except for the last seconds, which the restore reports.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -7,7 +7,7 @@ use dancu::cli::lab::bootstrap;
 use dancu::config::BackupConfig;
 use dancu::proto::registry::{AccessHistoryRequest, ReadPersonRequest};
 use dancu_harness::people::citizen;
-use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually};
+use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, command, damage, eventually};
 use jiff::Timestamp;
 use serde_json::Value;
 use tokio::task::JoinSet;
@@ -330,4 +330,65 @@ async fn cluster_backup_and_copies_continue_after_records_that_are_lost_everywhe
     let missing = command::json(&mut drill, 1)["audit_trail"]["missing"].clone();
     let positions = |gap: &Value| ["from_position", "until_position"].map(|it| gap[it].as_u64().unwrap());
     assert!(missing.as_array().unwrap().iter().map(positions).eq([[5, 8], [10, 12]]), "{missing}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_salvages_the_audit_records_of_a_node_that_cannot_start() {
+    let folder = tempfile::tempdir().unwrap();
+    let paths = ["backup", "backup.key", ".", "kept"].map(|name| folder.path().join(name));
+    let [to, key, scratch, kept] = paths.each_ref().map(|path| path.to_str().unwrap());
+    std::fs::create_dir(to).unwrap();
+    let mut cluster = Cluster::start(3, 2).await;
+    start_backup(&mut cluster, to, key).await;
+    let [first, second, former] = [0, 1, FORMER].map(|i| cluster.node(i).client_address());
+    let created = api::registry(&former).create_person(api::create("add", citizen(999_999))).await.unwrap();
+    let uid = created.into_inner().written.unwrap().person_uid;
+    eventually("a first read", TIMEOUT, async || read(former.clone(), 0, uid, 1).await.pop()).await;
+    run(&["audit", "checkpoint", "-e", &former]);
+    let (config, data) =
+        (cluster.node(FORMER).config_file().to_owned(), cluster.node(FORMER).config().data_dir.clone());
+    let salvage = ["audit", "salvage", "-e", &first, "--config", config.to_str().unwrap()];
+    let is_refused = |arguments: &[&str], why: &str| {
+        let (code, _, error) = command::run(arguments);
+        assert!(code != 0 && error.contains(why), "{error}");
+    };
+    is_refused(&salvage, "in use");
+
+    (0..3).for_each(|i| cluster.node(i).pause().unwrap());
+    let reads = read(former, FORMER, uid, 1500).await;
+    cluster.node(FORMER).kill().unwrap();
+    (0..3).for_each(|i| cluster.node(i).resume().unwrap());
+    damage::unmark(&data);
+    cluster.node(FORMER).start().unwrap();
+    assert!(cluster.node(FORMER).wait_serving(TIMEOUT).is_err());
+    assert!(cluster.node(FORMER).log_tail(5).contains("dancu audit salvage"));
+    cluster.ready(0).await;
+    is_refused(&salvage, "still a member");
+    assert_eq!(run(&["cluster", "remove", "5", "--force", "-e", &first])["drained"], false);
+
+    // These are the files that the manual lists.
+    std::fs::create_dir_all(Path::new(kept).join("audit")).unwrap();
+    for name in ["IDENTITY", "keyring", "audit/5"] {
+        std::fs::rename(data.join(name), Path::new(kept).join(name)).unwrap();
+    }
+    let salvage = [&salvage[..], &["--data-dir", kept]].concat();
+    assert!(run(&salvage)["salvaged_records"].as_u64().unwrap() > 1000);
+    assert_eq!(run(&salvage)["salvaged_records"], 0);
+    run(&["cluster", "withdraw-receipt-keys", "5", "-e", &first]);
+    is_refused(&salvage, "withdrawn");
+
+    cluster.node(0).kill().unwrap();
+    eventually("another voter to find and prove every read", TIMEOUT, async || {
+        let counts = history(&second, uid).await?;
+        let is_proved = command::run(["audit", "prove", "-e", &second, "5/1500"]).0 == 0;
+        (is_proved && reads.iter().all(|read| counts.get(&read.request_id) == Some(&1))).then_some(())
+    })
+    .await;
+    eventually("the backup to have them", TIMEOUT, async || {
+        let status = run(&["backup", "status", to]);
+        let logs = status[0]["audit_trail"]["logs"].as_array()?;
+        logs.iter().any(|log| log["node_id"] == 5 && log["signed"].as_u64() > Some(1500)).then_some(())
+    })
+    .await;
+    run(&["backup", "drill", to, "--key", key, "-e", &second, "--scratch", scratch]);
 }

@@ -11,6 +11,7 @@
 //! prove       fetches and verifies the proof that a record is included in a log
 //! verify      verifies an export, a proof, a checkpoint or a log directory offline
 //! fetch       gives a voter the records that it lacks, from a backup
+//! salvage     gives the voters the last records of a removed node, from its data directory
 //! ```
 
 mod export;
@@ -19,6 +20,7 @@ mod filter;
 mod history;
 mod line;
 mod proof;
+mod salvage;
 pub mod usage;
 
 use std::process::ExitCode;
@@ -58,6 +60,11 @@ pub enum Command {
     /// Run it after a restore or a recovery, or if no node has an intact copy of some records. The other voters then copy them. It needs
     /// an administrator's certificate, and continues where it stopped if it is run again.
     Fetch(fetch::Args),
+    /// Give the voters the last audit records of a removed node, from its data directory; exit code 1 if they still lack some
+    ///
+    /// Run it on the machine of a stopped node that `dancu cluster remove` could not drain, before you empty its data directory. It
+    /// needs an administrator's certificate and the address of a voter, and continues where it stopped if it is run again.
+    Salvage(salvage::Args),
 }
 
 /// Selects the log of a node.
@@ -122,5 +129,6 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Export(args) => export::run(args).await,
         Command::Verify(args) => proof::verify(&args, output),
         Command::Fetch(args) => fetch::run(args, output).await,
+        Command::Salvage(args) => salvage::run(args, output).await,
     }
 }

@@ -17,8 +17,8 @@ use serde_json::json;
 use super::members::{read_status, resolve_node_id};
 use crate::m;
 
-/// The command gives up if no record is copied for this long.
-const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+/// A command gives up if no record is copied for this long.
+pub(crate) const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn run(
     connect: &Connect,
@@ -49,10 +49,14 @@ pub(super) async fn run(
     )
 }
 
+pub(crate) fn copy_bar() -> ProgressBar {
+    ProgressBar::new(0)
+        .with_style(bar_style("{bar:40} {human_pos}/{human_len} audit records copied, {eta} left"))
+}
+
 /// Repeats the request while audit records are being copied.
 async fn remove(client: &Client, request: RemoveNodeRequest) -> Result<RemoveNodeResponse, Failure> {
-    let style = bar_style("{bar:40} {human_pos}/{human_len} audit records copied, {eta} left");
-    let bar = ProgressBar::new(0).with_style(style);
+    let bar = copy_bar();
     let (mut most, mut fewest, mut progressed) = (0, u64::MAX, Instant::now());
     loop {
         let response = client.remove_node_with(request).await?;

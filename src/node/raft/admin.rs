@@ -226,7 +226,8 @@ impl Replica {
             return Err(state(format!("{} belongs to another cluster, {}", member.name, answer.cluster_id)));
         } else if self.retired(member.node_id)? {
             return Err(state(format!(
-                "{} was removed as node {}, and ids are never reused: stop it, empty its data directory, add it again",
+                "{} was removed as node {}, and ids are never reused: stop it, run `dancu audit salvage`, empty its data \
+                 directory, add it again",
                 member.name, member.node_id
             )));
         } else if self.state.node(member.node_id)?.is_none_or(|row| row.name != member.name) {

@@ -134,7 +134,8 @@ impl Agreement {
             );
             self.0.fault.declare(format!(
                 "its state differs from that of a majority ({others}), so its responses cannot be trusted. Nothing on the other \
-                 nodes is affected. Remove this node from the cluster, empty its data directory and add it again."
+                 nodes is affected. Remove this node from the cluster, run `dancu audit salvage`, empty its data directory \
+                 and add it again."
             ));
         }
         comparisons.verdict(with, &voters, self.0.me)

@@ -20,8 +20,8 @@ use super::{convert, leader};
 
 /// The fault that is declared when the applied entries contradict the leader's log.
 pub(super) const CONTRADICTED: &str = "the leader's log contradicts what this node has applied: their histories differ. This node may have \
-    acknowledged writes that the others lost, so keep a copy of its data directory. Then remove this node from the cluster, empty \
-    its data directory and add it again.";
+    acknowledged writes that the others lost, so keep a copy of its data directory. Then remove this node from the cluster, \
+    run `dancu audit salvage`, empty its data directory and add it again.";
 
 /// True if the entry `stated` in a leader's log proves that this log does not contain `applied`. Terms never decrease along a
 /// log, and neither do leader ids within a term (openraft allows several successive leaders in one term).

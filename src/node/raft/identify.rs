@@ -39,8 +39,8 @@ const PROBLEM_BYTES: usize = 1000;
 /// The fault that is declared when the data directory is an old copy, or a clone whose original is still running.
 const OUTDATED: &str = "its data directory is an outdated copy: it was restored from an image, or copied while the original \
     continued. Writes and votes that this node acknowledged since may be missing there, so it does not participate. Nothing on \
-    the other nodes is affected. If the original still runs, delete this copy. Otherwise remove this node from the cluster, empty \
-    its data directory and add it again.";
+    the other nodes is affected. If the original still runs, delete this copy. Otherwise remove this node from the cluster, \
+    run `dancu audit salvage`, empty its data directory and add it again.";
 
 /// Starts the periodic exchanges. They end with the replica.
 pub fn start(replica: &Arc<Replica>) {

@@ -71,7 +71,7 @@ impl Context {
     pub(super) fn declare_diverged(&self) {
         self.fault.declare(
             "its state differs from the leader's, so its responses cannot be trusted. Nothing on the other nodes is affected. \
-             Remove this node from the cluster, empty its data directory and add it again.",
+             Remove this node from the cluster, run `dancu audit salvage`, empty its data directory and add it again.",
         );
     }
 

@@ -135,6 +135,7 @@ const METHODS: &[(&str, RequiredRole, &[&str])] = &[
             "AssignNode",
             "WithdrawReceiptKeys",
             "SupplyAuditRecords",
+            "SalvageAuditRecords",
         ],
     ),
     (

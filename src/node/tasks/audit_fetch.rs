@@ -69,7 +69,7 @@ pub struct Transfers {
     /// The last listing of each central node, and when it arrived.
     listings: Mutex<BTreeMap<u64, (Instant, Arc<Listing>)>>,
     /// Only one central node sends its copies at a time, so that no record is transferred twice.
-    copying: tokio::sync::Mutex<()>,
+    pub(super) copying: tokio::sync::Mutex<()>,
 }
 
 impl Transfers {
@@ -190,7 +190,7 @@ async fn open_copy(replica: &Replica, audit: &Arc<Audit>, node_id: u64) -> Resul
 }
 
 /// Fetches what the other voters have of a log, beginning with the one whose copy starts earliest.
-async fn catch_up_with_voters(replica: &Replica, audit: &Arc<Audit>, node_id: u64) {
+pub(super) async fn catch_up_with_voters(replica: &Replica, audit: &Arc<Audit>, node_id: u64) {
     let voters = leader::others(&replica.raft).filter(|(voter, votes)| *votes && voter.node_id != node_id);
     let listing = voters.map(|(voter, _)| async move {
         let copy = *replica.transfers.list(replica, &voter).await?.log(node_id)?;

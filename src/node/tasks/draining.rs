@@ -8,7 +8,7 @@
 //! If the calls stop, the node serves again, but only once a quorum has confirmed that it is still a member.
 //!
 //! Removing a node that cannot be drained needs force if it is known to have uncopied records, or may still be answering reads. It
-//! answers none if its machine refuses the connection, or if it runs with an empty data directory.
+//! answers none if its machine refuses the connection, or if it runs with an empty data directory. See `salvage` for its records.
 
 #[cfg(test)]
 mod tests;
@@ -108,10 +108,10 @@ pub(super) async fn resume_if_abandoned(replica: &Replica, audit: &Audit) {
 }
 
 /// The audit logs on each voter that remains. A voter that does not respond has none.
-struct Copies(Vec<Listing>);
+pub(super) struct Copies(Vec<Listing>);
 
 impl Copies {
-    async fn list(replica: &Replica, leaving: u64) -> Self {
+    pub(super) async fn list(replica: &Replica, leaving: u64) -> Self {
         let voters =
             leader::others(&replica.raft).filter(|(it, is_voter)| *is_voter && it.node_id != leaving);
         let listing = voters.map(|(voter, _)| async move {
@@ -132,6 +132,16 @@ impl Copies {
 
     fn of_log(&self, node_id: u64) -> impl Iterator<Item = &AuditLogExtent> {
         self.0.iter().filter_map(move |listing| listing.log(node_id))
+    }
+
+    pub(super) fn majority(&self) -> usize {
+        self.0.len() / 2 + 1
+    }
+
+    /// Like [`Copies::lacking`], for the first `size` records of one log.
+    pub(super) fn lacking_of_log(&self, node_id: u64, size: u64, holders: usize) -> u64 {
+        let logs = vec![AuditLogExtent { node_id, size, ..AuditLogExtent::default() }];
+        self.lacking(&Listing(ListAuditLogsResponse { logs, missing: Vec::new() }), holders)
     }
 
     /// The number of the listed records that fewer than `holders` voters have. Those that a voter has deleted as expired count as held.
@@ -193,7 +203,7 @@ impl Replica {
                 }
             };
             let copies = Copies::list(self, member.node_id).await;
-            let pending_audit_records = copies.lacking(&logs, copies.0.len() / 2 + 1);
+            let pending_audit_records = copies.lacking(&logs, copies.majority());
             let is_late = begun.elapsed() >= TIMEOUT;
             // The last checkpoint travels with the next fetch. Without it, the backup could not prove the last records.
             let signed = self.state.audit_checkpoint(member.node_id)?.map_or(0, |checkpoint| checkpoint.size);
@@ -236,8 +246,7 @@ impl Replica {
         let is_down = matches!(connected, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused);
         let signed = self.state.audit_checkpoint(*node_id)?.map_or(0, |checkpoint| checkpoint.size);
         let size = copies.of_log(*node_id).map(|copy| copy.known).fold(signed, u64::max);
-        let logs = vec![AuditLogExtent { node_id: *node_id, size, ..AuditLogExtent::default() }];
-        let lost = copies.lacking(&Listing(ListAuditLogsResponse { logs, missing: Vec::new() }), 1);
+        let lost = copies.lacking_of_log(*node_id, size, 1);
         if force || ((is_down || is_empty || matches!(response, Some(Ok(())))) && lost == 0) {
             return Ok(RemoveNodeResponse { lost_audit_records: lost, ..RemoveNodeResponse::default() });
         }
@@ -254,7 +263,7 @@ impl Replica {
         Err(Error::ClusterState(format!(
             "{name} was not removed, because its audit log cannot be drained ({why}). The audit trail would lose {lost} known \
              records, and those of all reads that it has served since the voters last reached it. Bring it back and retry, or \
-             accept the loss with --force"
+             use --force. If its disk is readable, `dancu audit salvage` then recovers the records"
         )))
     }
 }

@@ -15,6 +15,7 @@
 //! | `audit_coverage` | which records a search misses |
 //! | `audit_health` | the problems of the logs on this node |
 //! | `draining` | copying a node's audit logs before its removal |
+//! | `salvage` | accepting the last audit records of a node that was removed without that |
 //! | `write_log` | the audit log of applied writes: its copies, checkpoints and retention |
 //! | `audit_copies` | serving audit logs to other nodes, and the lost parts of those of former members |
 //! | `receipts` | the key with which this node signs receipts for verification results |
@@ -50,5 +51,6 @@ pub(crate) mod receipts;
 pub mod recovery;
 pub mod restoration;
 pub(crate) mod retention;
+mod salvage;
 pub(crate) mod scrub;
 pub(crate) mod write_log;

@@ -200,6 +200,16 @@ pub fn outlook(config: &NodeConfig, node: &Survivor) -> Result<Outlook, StorageE
     Ok(outlook)
 }
 
+/// Locks the data directory of a stopped node, and returns its identity and its keys. Reads neither its state nor its log. Blocks.
+///
+/// # Errors
+/// As [`look`].
+#[doc(hidden)]
+pub fn lock_with_keys(config: &NodeConfig) -> Result<(DataDir, Identity, Arc<Keyring>), StorageError> {
+    let (dir, identity) = locked(config)?;
+    Ok((dir, identity, keyring_to_read(config)?))
+}
+
 /// The keys of a stopped node, for reading only.
 pub(super) fn keyring_to_read(config: &NodeConfig) -> Result<Arc<Keyring>, StorageError> {
     Keyring::open_to_read(&config.data_dir, Masters::of(&config.encryption)?)

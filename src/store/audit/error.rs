@@ -15,9 +15,9 @@ pub enum AuditError {
 
     /// A damaged record.
     #[error(
-        "the audit log is damaged at record {position}, in {} at byte {offset}: {detail}. The records before it are intact, and \
-         the central nodes have their copies. Check the disk and keep the directory as evidence; then remove this node from the \
-         cluster, give it an empty data directory and add it again: it starts a new log",
+        "the audit log is damaged at record {position}, in {} at byte {offset}: {detail}. The records before it are intact. \
+         Check the disk and keep the directory as evidence; then remove this node from the \
+         cluster, run `dancu audit salvage`, give it an empty data directory and add it again: it starts a new log",
         file.display()
     )]
     Damaged {
@@ -34,7 +34,7 @@ pub enum AuditError {
     #[error(
         "the audit log in {} ends after {found} records, but {acknowledged} were acknowledged: the first missing one is record \
          {found}. The central nodes have their copies. Keep the directory as evidence; then remove this node from the cluster, \
-         give it an empty data directory and add it again: it starts a new log",
+         run `dancu audit salvage`, give it an empty data directory and add it again: it starts a new log",
         folder.display()
     )]
     Behind {

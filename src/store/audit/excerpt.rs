@@ -56,6 +56,11 @@ impl Slices {
         self.whole.first..self.end
     }
 
+    /// The frontier after the last slice.
+    pub fn reached(&self) -> &Frontier {
+        &self.reached.0
+    }
+
     /// About `max_bytes` of records from a position on; `None` if the excerpt lacks it.
     pub fn from(&mut self, first: u64, max_bytes: usize) -> Option<AuditExcerpt> {
         if !self.records().contains(&first) {

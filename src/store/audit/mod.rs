@@ -22,6 +22,7 @@
 //! | `writes` | on central nodes, the write log, which has the records of applied writes |
 //! | `excerpt` | a part of a log that can be verified alone, for backups and for new central nodes |
 //! | `gaps` | the lost parts of the logs of former members |
+//! | `salvage` | copying the end of a log from the directory of a node that no longer runs |
 //! | `stale` | rewriting files under the active data key |
 //! | `verify` | offline verification of a log |
 //! | `error` | the errors of a log |
@@ -53,6 +54,8 @@ pub mod log;
 pub mod merkle;
 pub mod note;
 pub mod record;
+#[doc(hidden)]
+pub mod salvage;
 #[doc(hidden)]
 pub mod sealed;
 #[doc(hidden)]

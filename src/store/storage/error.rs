@@ -57,7 +57,8 @@ pub enum StorageError {
     /// Data is corrupt: a checksum does not match, or something that must exist is missing.
     #[error(
         "{what} is damaged: {detail}. The node does not use it, and the other nodes are not affected. Check the disk; then remove \
-         this node from the cluster, empty its data directory and add it again: it copies everything from the others"
+         this node from the cluster, run `dancu audit salvage`, empty its data directory and add it again: it copies everything \
+         from the others"
     )]
     Corrupt {
         /// The damaged object: a file, or a row of a table by its position.
@@ -157,8 +158,8 @@ pub enum StorageError {
     /// The log is behind its durability watermark: entries or votes that this node has acknowledged are missing from its disk.
     #[error(
         "the log in {} has less than this node acknowledged: it has {recovered}, but {mark} was synced before. The node must not \
-         vote or acknowledge with it. Nothing is lost on the other nodes. Remove this node from the cluster, empty its data \
-         directory and add it again", path.display()
+         vote or acknowledge with it. Nothing is lost on the other nodes. Remove this node from the cluster, \
+         run `dancu audit salvage`, empty its data directory and add it again", path.display()
     )]
     BehindMark {
         /// The data directory.

@@ -61,7 +61,7 @@
 //! # Failures
 //! Every [`error::StorageError`] affects only this machine and stops the node. The node never retries an fsync, and never serves
 //! or sends corrupt data. It refuses to open a directory that has lost acknowledged data. The other nodes have all the data, so
-//! the remedy is to remove the node, empty its directory and add it again.
+//! the remedy is to remove the node, salvage its audit log, empty its directory and add it again.
 //!
 //! # Deliberately absent
 //! - Repair of corrupt data, because another node can send a snapshot.

@@ -55,3 +55,11 @@ backup-newer-key = This cluster has a newer backup for another key, { $key }. If
 audit-fetched = Audit records fetched and verified: { $count }.
 audit-fetch-complete = The node has all sealed and signed records. The other voters copy them from it.
 audit-fetch-incomplete = THE NODE STILL LACKS { $count } OF THEM, which this backup does not have completely. Try another copy of the backup, or the backup for an earlier key.
+
+## `dancu audit salvage`
+
+audit-salvaged = Audit records salvaged: { $count }.
+audit-salvage-complete = A majority of the voters has the whole audit log of node { $node }.
+audit-salvage-pending = KEEP THE DATA DIRECTORY: a majority of the voters lacks { $count } of the records in its log. Check `dancu cluster status` and retry.
+audit-salvage-unreadable = KEEP THE DATA DIRECTORY: the voters still lack { $count } of the records in its log, because record { $position } is damaged or sealed. If a backup has it, run `dancu audit fetch` and retry.
+audit-salvage-no-log = the node has no audit log: { $path } does not exist

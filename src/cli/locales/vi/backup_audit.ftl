@@ -43,3 +43,11 @@ backup-newer-key = Cụm này có bản sao lưu mới hơn cho một khóa khá
 audit-fetched = Số bản ghi truy cập đã tải về và kiểm tra: { $count }.
 audit-fetch-complete = Nút đã có mọi bản ghi đã niêm phong và đã ký. Các nút bỏ phiếu khác sẽ sao chép từ nút này.
 audit-fetch-incomplete = NÚT VẪN THIẾU { $count } BẢN GHI mà bản sao lưu này không có đầy đủ. Hãy thử một bản sao khác của bản sao lưu, hoặc bản sao lưu cho một khóa trước đó.
+
+## `dancu audit salvage`
+
+audit-salvaged = Số bản ghi truy cập đã cứu được: { $count }.
+audit-salvage-complete = Đa số các nút bỏ phiếu đã có toàn bộ nhật ký truy cập của nút { $node }.
+audit-salvage-pending = HÃY GIỮ LẠI THƯ MỤC DỮ LIỆU: đa số các nút bỏ phiếu còn thiếu { $count } bản ghi trong nhật ký của nó. Hãy xem `dancu cluster status` rồi thử lại.
+audit-salvage-unreadable = HÃY GIỮ LẠI THƯ MỤC DỮ LIỆU: các nút bỏ phiếu vẫn thiếu { $count } bản ghi trong nhật ký của nó, vì bản ghi { $position } bị hỏng hoặc đã niêm phong. Nếu bản sao lưu có bản ghi đó, hãy chạy `dancu audit fetch` rồi thử lại.
+audit-salvage-no-log = nút không có nhật ký truy cập: { $path } không tồn tại

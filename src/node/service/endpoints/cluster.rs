@@ -63,6 +63,8 @@ service! {
     };
     order supply_audit_records(SupplyAuditRecordsRequest) -> SupplyAuditRecordsResponse =
         async |order, it| order.within(Box::pin(order.node.supply_audit_records(it))).await;
+    order salvage_audit_records(SalvageAuditRecordsRequest) -> SalvageAuditRecordsResponse =
+        async |order, it| order.within(Box::pin(order.node.salvage_audit_records(it.excerpt, order.deadline))).await;
     order hold_level(HoldLevelRequest) -> HoldLevelResponse = async |order, _| {
         order.check_forwarding(None)?;
         order.within(async { order.node.replica()?.hold_everywhere().await }).await
