@@ -125,6 +125,8 @@ impl Lab {
             // Keep the data size steady, so that any growth indicates a leak.
             settings.raft.request_window_ms = 120_000;
             settings.history.retention_ms = 120_000;
+            // Full within the warm-up. A larger cache gathers blocks for most of an hour, which looks like a leak.
+            settings.storage.block_cache_mb = 2;
         })
         .await;
         cluster.fleet.settings.backup = backup::prepare(folder.path())?;

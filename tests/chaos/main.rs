@@ -248,6 +248,7 @@ async fn run(arguments: &Arguments, faults: Vec<Fault>) -> std::io::Result<Verdi
         outcome,
     };
     run.write(&arguments.output)?;
+    std::fs::write(arguments.output.join("resources.csv"), resources.to_csv(&names))?;
     if outcome.verdict == Verdict::Broken {
         for node in &lab.cluster.fleet.nodes {
             std::fs::copy(node.log_file(), arguments.output.join(format!("{}.log", node.name())))?;

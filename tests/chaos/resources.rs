@@ -111,6 +111,21 @@ impl Resources {
         resources
     }
 
+    /// All samples as CSV. They show whether a growth is steady, a step or a cycle.
+    pub fn to_csv(&self, names: &[String]) -> String {
+        let columns = KINDS.map(|(what, unit, _)| format!("{what} {unit}").trim().to_owned());
+        let mut lines = vec![format!("node,seconds,pid,{}\n", columns.join(","))];
+        for (name, samples) in names.iter().zip(self.0.lock().iter()) {
+            for (at, pid, values) in samples {
+                lines.push(format!(
+                    "{name},{at:.0},{pid},{}\n",
+                    values.map(|it| format!("{it:.1}")).join(",")
+                ));
+            }
+        }
+        lines.concat()
+    }
+
     /// The usage of each node, and the leaks after the time `calm` (seconds since the beginning).
     pub fn judge(&self, names: &[String], calm: Option<f64>) -> (Vec<Resource>, Vec<String>) {
         let (mut table, mut leaks) = (Vec::new(), Vec::new());
