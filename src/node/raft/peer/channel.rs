@@ -22,8 +22,8 @@ pub type Client = PeerClient<InterceptedService<Route, Claim>>;
 /// Maximum size of a message between peers: a replication request is about 1 MiB, a single entry may be larger.
 pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
 
-/// Timeout for establishing a TCP connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Timeout for establishing a connection, including its TLS handshake.
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The interval of keepalive pings on an idle connection, and the timeout for the response. With TCP alone, a paused or
 /// partitioned peer could hold a stream open for many minutes.
