@@ -42,13 +42,14 @@ const KINDS: [(&str, &str, f64); 5] = [
 const NOISE: [f64; 5] = [24.0, 12.0, 16.0, 96.0, f64::INFINITY];
 
 /// All allocated memory, and then its bounded parts.
-const MEMORY: [&str; 6] = [
+const MEMORY: [&str; 7] = [
     "dancu_allocator_allocated_bytes ",
     "dancu_block_cache_bytes ",
     "dancu_row_cache_bytes ",
     "dancu_memtable_bytes ",
     "dancu_projection_bytes ",
     "dancu_log_memory_bytes ",
+    "dancu_audit_index_buffer_bytes ",
 ];
 
 /// A sample of one node: seconds since the beginning, process id, and the value of each resource.

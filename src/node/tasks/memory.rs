@@ -25,6 +25,9 @@ pub fn start(replica: &Arc<Replica>) {
             let step = machine::blocking(move || {
                 let (log, state, metrics) = (&replica.log, &replica.state, &replica.metrics);
                 metrics.log_memory_bytes.set(log.memory());
+                if let Some(bytes) = replica.audit.as_ref().and_then(|it| it.archive().index_buffer_bytes()) {
+                    metrics.audit_index_buffer_bytes.set(bytes);
+                }
                 report(state, metrics);
                 Pace::urgent().piece(|| recheck(state, metrics));
             });

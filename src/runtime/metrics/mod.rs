@@ -226,6 +226,8 @@ metrics! {
     memtable_bytes ("memtable_bytes"): Gauge = Gauge::default();
     /// Memory of the Raft log's cache and memtables, in bytes.
     log_memory_bytes ("log_memory_bytes"): Gauge = Gauge::default();
+    /// Memory of the audit index's rows that are not in a file yet, in bytes.
+    audit_index_buffer_bytes ("audit_index_buffer_bytes"): Gauge = Gauge::default();
     /// Versions of records that compaction removed from the history on this node since it started.
     history_compacted_versions_total ("history_compacted_versions"): Counter = Counter::default();
     /// Log entries for which this node's decision differed from the leader's under the same rules. Any such entry is an

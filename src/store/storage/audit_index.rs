@@ -191,6 +191,13 @@ impl AuditIndex {
         self.is_damaged.load(Ordering::Relaxed)
     }
 
+    /// The memory of the buffered rows; `None` while they are in use.
+    pub(crate) fn buffer_bytes(&self) -> Option<u64> {
+        let buffer = self.buffer.try_lock()?;
+        let spans: usize = buffer.closed.values().map(Vec::capacity).sum();
+        Some((buffer.persons.capacity() * size_of::<(u64, RecordPosition)>() + spans) as u64)
+    }
+
     /// Rewrites one table file that is not under the active data key. Blocks.
     ///
     /// # Errors

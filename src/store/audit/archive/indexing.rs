@@ -59,6 +59,12 @@ impl Archive {
         Ok(opened)
     }
 
+    /// The memory of the index's buffer; `None` if the index is closed or busy.
+    #[doc(hidden)]
+    pub fn index_buffer_bytes(&self) -> Option<u64> {
+        self.index.try_lock()?.as_ref()?.buffer_bytes()
+    }
+
     /// Indexes the new records of a log. Blocks.
     ///
     /// # Errors

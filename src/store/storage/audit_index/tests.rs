@@ -205,3 +205,15 @@ fn file_is_dropped_once_all_its_records_have_expired() {
         assert_eq!(index.of_persons(&[7], None, 9).unwrap().len(), left);
     }
 }
+
+#[test]
+fn buffer_reports_its_memory_and_frees_it_when_full() {
+    let folder = tempfile::tempdir().unwrap();
+    let index = AuditIndex::open(folder.path()).unwrap();
+    let uids: Vec<u64> = (1..).take(ROWS_PER_FILE / 2).collect();
+    for (position, bytes) in [(0, 4 << 20), (1, 0)] {
+        let place = RecordPosition { time_ms: 5, node_id: 1, position };
+        index.add(1, &rows(&[(place, &uids)]), position + 1).unwrap();
+        assert_eq!(index.buffer_bytes(), Some(bytes));
+    }
+}
