@@ -380,8 +380,8 @@ impl Lab {
         let mut members = known.nodes.into_iter().filter_map(|node| node.member);
         let old = members.find(|member| member.name == name).unwrap_or_default().node_id;
         // The outcome of the first attempt may be unknown, in which case the retry reports that the node does not exist.
-        eventually("the removal of a node", TIMEOUT, async || {
-            let _ = others
+        let is_drained = eventually("the removal of a node", TIMEOUT, async || {
+            let removed = others
                 .remove_node_with(dancu::proto::cluster::RemoveNodeRequest {
                     node_id: old,
                     force: true,
@@ -391,11 +391,13 @@ impl Lab {
             let status = others.status(false).await.ok()?;
             let ids =
                 status.nodes.iter().filter_map(|node| node.member.as_ref()).map(|member| member.node_id);
-            (!ids.into_iter().any(|id| id == old)).then_some(())
+            (!ids.into_iter().any(|id| id == old)).then_some(removed.is_ok_and(|it| it.drained))
         })
         .await;
         self.cluster.node(node).kill()?;
-        self.salvage(node).await?;
+        if !is_drained {
+            self.salvage(node).await?;
+        }
         let process = self.cluster.node(node);
         process.wipe()?;
         process.start()?;
