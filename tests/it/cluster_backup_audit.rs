@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::process::Command;
 
 use dancu::cli::lab::bootstrap;
 use dancu::config::BackupConfig;
@@ -335,8 +336,8 @@ async fn cluster_backup_and_copies_continue_after_records_that_are_lost_everywhe
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_salvages_the_audit_records_of_a_node_that_cannot_start() {
     let folder = tempfile::tempdir().unwrap();
-    let paths = ["backup", "backup.key", ".", "kept"].map(|name| folder.path().join(name));
-    let [to, key, scratch, kept] = paths.each_ref().map(|path| path.to_str().unwrap());
+    let paths = ["backup", "backup.key", ".", "kept", "old"].map(|name| folder.path().join(name));
+    let [to, key, scratch, kept, old] = paths.each_ref().map(|path| path.to_str().unwrap());
     std::fs::create_dir(to).unwrap();
     let mut cluster = Cluster::start(3, 2).await;
     start_backup(&mut cluster, to, key).await;
@@ -349,10 +350,20 @@ async fn cluster_salvages_the_audit_records_of_a_node_that_cannot_start() {
         (cluster.node(FORMER).config_file().to_owned(), cluster.node(FORMER).config().data_dir.clone());
     let salvage = ["audit", "salvage", "-e", &first, "--config", config.to_str().unwrap()];
     let is_refused = |arguments: &[&str], why: &str| {
-        let (code, _, error) = command::run(arguments);
-        assert!(code != 0 && error.contains(why), "{error}");
+        let (code, printed, error) = command::run(arguments);
+        assert!(code != 0 && (printed.contains(why) || error.contains(why)), "{printed}{error}");
+    };
+    // These are the files that the manual lists.
+    let copy_to = |directory| {
+        std::fs::create_dir(directory).unwrap();
+        let arguments = ["-a", "--parents", "IDENTITY", "keyring", "audit/5", directory];
+        assert!(Command::new("cp").args(arguments).current_dir(&data).status().unwrap().success());
+        [&salvage[..], &["--data-dir", directory]].concat()
     };
     is_refused(&salvage, "in use");
+    let salvage_outdated = copy_to(old);
+    assert_eq!(read(former.clone(), 1, uid, 1).await.len(), 1);
+    run(&["audit", "checkpoint", "-e", &former]);
 
     (0..3).for_each(|i| cluster.node(i).pause().unwrap());
     let reads = read(former, FORMER, uid, 1500).await;
@@ -366,14 +377,12 @@ async fn cluster_salvages_the_audit_records_of_a_node_that_cannot_start() {
     is_refused(&salvage, "still a member");
     assert_eq!(run(&["cluster", "remove", "5", "--force", "-e", &first])["drained"], false);
 
-    // These are the files that the manual lists.
-    std::fs::create_dir_all(Path::new(kept).join("audit")).unwrap();
-    for name in ["IDENTITY", "keyring", "audit/5"] {
-        std::fs::rename(data.join(name), Path::new(kept).join(name)).unwrap();
-    }
-    let salvage = [&salvage[..], &["--data-dir", kept]].concat();
+    is_refused(&salvage_outdated, "outdated");
+    let salvage = copy_to(kept);
     assert!(run(&salvage)["salvaged_records"].as_u64().unwrap() > 1000);
     assert_eq!(run(&salvage)["salvaged_records"], 0);
+    std::fs::remove_file(Path::new(kept).join("audit/5/mark")).unwrap();
+    is_refused(&salvage, "`mark`");
     run(&["cluster", "withdraw-receipt-keys", "5", "-e", &first]);
     is_refused(&salvage, "withdrawn");
 

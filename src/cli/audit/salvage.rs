@@ -58,29 +58,41 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let mut tail = Tail::open(&folder, keyring.files()).map_err(Failure::fault)?;
 
     let first = send(&client, tail.summary()).await?;
-    let SalvageAuditRecordsResponse { size, pending_records } = copy(&client, &mut tail, first).await?;
-    let (salvaged, unreadable) = (size.saturating_sub(first.size), tail.size().saturating_sub(size));
+    let copied = copy(&client, &mut tail, first).await?;
+    let salvaged = copied.size.saturating_sub(first.size);
+    let problem = problem(tail.size(), tail.has_watermark(), copied);
     output.result(
         || {
             json!({
                 "node_id": identity.node_id,
                 "salvaged_records": salvaged,
-                "missing_records": unreadable,
-                "pending_records": pending_records,
+                "missing_records": tail.size().max(copied.known_size).saturating_sub(copied.size),
+                "pending_records": copied.pending_records,
+                "problem": problem,
             })
         },
         || {
-            let outcome = match (unreadable, pending_records) {
-                (0, 0) => localize(m::AuditSalvageComplete { node }),
-                (0, count) => localize(m::AuditSalvagePending { count: grouped(count) }),
-                (count, _) => {
-                    localize(m::AuditSalvageUnreadable { count: grouped(count), position: size.to_string() })
-                }
-            };
+            let outcome = problem.clone().unwrap_or_else(|| localize(m::AuditSalvageComplete { node }));
             format!("{}\n{outcome}", localize(m::AuditSalvaged { count: grouped(salvaged) }))
         },
     )?;
-    Ok(if (unreadable, pending_records) == (0, 0) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if problem.is_none() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Why a majority of the voters may still lack a part of the log, of which the directory has `size` records.
+fn problem(size: u64, has_watermark: bool, copied: SalvageAuditRecordsResponse) -> Option<String> {
+    if copied.size < size {
+        let (count, position) = (grouped(size - copied.size), copied.size.to_string());
+        Some(localize(m::AuditSalvageUnreadable { count, position }))
+    } else if copied.pending_records > 0 {
+        Some(localize(m::AuditSalvagePending { count: grouped(copied.pending_records) }))
+    } else if !has_watermark {
+        Some(localize(m::AuditSalvageNoWatermark { count: grouped(size) }))
+    } else if size < copied.known_size {
+        Some(localize(m::AuditSalvageOutdated { count: grouped(copied.known_size - size) }))
+    } else {
+        None
+    }
 }
 
 async fn send(client: &Client, excerpt: AuditExcerpt) -> Result<SalvageAuditRecordsResponse, Failure> {
@@ -112,5 +124,31 @@ async fn copy(
             bar.set_position(safe(response).saturating_sub(first));
         }
         copied = response;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_whole_log_on_a_majority_is_a_success() {
+        let whole = SalvageAuditRecordsResponse { size: 9, pending_records: 0, known_size: 9 };
+        assert_eq!(problem(9, true, whole), None);
+        for (size, has_watermark, copied, expected) in [
+            (10, true, whole, "is damaged or sealed"),
+            (
+                9,
+                true,
+                SalvageAuditRecordsResponse { pending_records: 1, ..whole },
+                "majority of the voters lacks",
+            ),
+            (9, false, whole, "`mark`"),
+            (8, true, whole, "outdated"),
+            (9, true, SalvageAuditRecordsResponse { known_size: 10, ..whole }, "outdated"),
+        ] {
+            let problem = problem(size, has_watermark, copied).unwrap();
+            assert!(problem.contains(expected), "{problem}");
+        }
     }
 }

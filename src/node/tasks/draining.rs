@@ -134,6 +134,12 @@ impl Copies {
         self.0.iter().filter_map(move |listing| listing.log(node_id))
     }
 
+    /// The number of records that a node is known to have written, from its committed checkpoint or from any voter.
+    pub(super) fn known_size(&self, replica: &Replica, node_id: u64) -> Result<u64, Error> {
+        let signed = replica.state.audit_checkpoint(node_id)?.map_or(0, |checkpoint| checkpoint.size);
+        Ok(self.of_log(node_id).map(|copy| copy.known).fold(signed, u64::max))
+    }
+
     pub(super) fn majority(&self) -> usize {
         self.0.len() / 2 + 1
     }
@@ -244,9 +250,7 @@ impl Replica {
         );
         let is_empty = matches!(described, Ok(Ok(it)) if it.cluster_id.is_empty());
         let is_down = matches!(connected, Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused);
-        let signed = self.state.audit_checkpoint(*node_id)?.map_or(0, |checkpoint| checkpoint.size);
-        let size = copies.of_log(*node_id).map(|copy| copy.known).fold(signed, u64::max);
-        let lost = copies.lacking_of_log(*node_id, size, 1);
+        let lost = copies.lacking_of_log(*node_id, copies.known_size(self, *node_id)?, 1);
         if force || ((is_down || is_empty || matches!(response, Some(Ok(())))) && lost == 0) {
             return Ok(RemoveNodeResponse { lost_audit_records: lost, ..RemoveNodeResponse::default() });
         }

@@ -63,6 +63,7 @@ impl Node {
         Ok(SalvageAuditRecordsResponse {
             size,
             pending_records: copies.lacking_of_log(node_id, size, copies.majority()),
+            known_size: copies.known_size(replica, node_id)?.max(size),
         })
     }
 }

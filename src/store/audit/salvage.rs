@@ -17,6 +17,7 @@ use super::log::segments::{self, Head, Segment};
 use super::log::{Owner, frame};
 use super::merkle::{self, Frontier};
 use super::{Audit, AuditError};
+use crate::storage::error::StorageError;
 
 /// The tail of a stopped node's own log, which is only read. All methods block.
 pub struct Tail {
@@ -29,6 +30,7 @@ pub struct Tail {
     /// The frontier after the intact records of the last file.
     end: Frontier,
     size: u64,
+    has_watermark: bool,
     /// The file that was read last.
     loaded: Option<Slices>,
 }
@@ -43,7 +45,11 @@ impl Tail {
         let last = read_file(folder, firsts.last().copied().unwrap_or(0), files)?;
         let mut end = Frontier::read(last.first, &last.frontier).unwrap_or_default();
         frame::split(&last.frames).for_each(|frame| end.push(merkle::leaf(frame.record()), |_| ()));
-        let acknowledged = Mark::open(folder)?.map_or(0, |mark| mark.promise().0);
+        let mark = match Mark::open(folder) {
+            Err(StorageError::Corrupt { .. } | StorageError::Format { .. }) => None,
+            opened => opened?,
+        };
+        let acknowledged = mark.as_ref().map_or(0, |mark| mark.promise().0);
         Ok(Self {
             folder: folder.to_owned(),
             files: files.clone(),
@@ -52,6 +58,7 @@ impl Tail {
             firsts,
             size: last.checkpoints.iter().map(|it| it.size).fold(acknowledged.max(end.size()), u64::max),
             end,
+            has_watermark: mark.is_some(),
             loaded: None,
         })
     }
@@ -59,6 +66,11 @@ impl Tail {
     /// The number of records that the node has written, including any that are damaged.
     pub fn size(&self) -> u64 {
         self.size
+    }
+
+    /// False if the file `mark` is missing or damaged. A damaged record then looks like the end, so the size is only a lower bound.
+    pub fn has_watermark(&self) -> bool {
+        self.has_watermark
     }
 
     /// An excerpt without records, by which a voter compares its copy with this log.
@@ -232,6 +244,22 @@ mod tests {
             let mut tail = open(&log);
             assert_eq!(copy(&mut tail, &voter, committed.as_ref(), 70), excerpt::end(&records) - 1);
             assert_eq!(tail.size(), 60);
+        }
+    }
+
+    #[test]
+    fn log_without_an_intact_watermark_is_copied_but_its_size_is_unknown() {
+        let damages: [fn(PathBuf) -> std::io::Result<()>; 3] = [
+            std::fs::remove_file,
+            |path| std::fs::write(path, []),
+            |path| std::fs::write(path, [0xff; 8192]),
+        ];
+        for damage in damages {
+            let ((_data, voter), log) = (voter(), write(60, 60, None));
+            assert!(open(&log).has_watermark());
+            damage(log.path().join("mark")).unwrap();
+            assert_eq!(copy(&mut open(&log), &voter, record(&log, 0).checkpoints.last(), 70), 60);
+            assert!(!open(&log).has_watermark());
         }
     }
 

@@ -62,4 +62,6 @@ audit-salvaged = Audit records salvaged: { $count }.
 audit-salvage-complete = A majority of the voters has the whole audit log of node { $node }.
 audit-salvage-pending = KEEP THE DATA DIRECTORY: a majority of the voters lacks { $count } of the records in its log. Check `dancu cluster status` and retry.
 audit-salvage-unreadable = KEEP THE DATA DIRECTORY: the voters still lack { $count } of the records in its log, because record { $position } is damaged or sealed. If a backup has it, run `dancu audit fetch` and retry.
+audit-salvage-no-watermark = KEEP THE DATA DIRECTORY: the file `mark` of its log is missing or damaged, so the log may have had more records than the { $count } found.
+audit-salvage-outdated = This data directory is outdated: it lacks at least { $count } of the node's records. Retry with the directory that the node used last.
 audit-salvage-no-log = the node has no audit log: { $path } does not exist

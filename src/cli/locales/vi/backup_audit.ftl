@@ -50,4 +50,6 @@ audit-salvaged = Số bản ghi truy cập đã cứu được: { $count }.
 audit-salvage-complete = Đa số các nút bỏ phiếu đã có toàn bộ nhật ký truy cập của nút { $node }.
 audit-salvage-pending = HÃY GIỮ LẠI THƯ MỤC DỮ LIỆU: đa số các nút bỏ phiếu còn thiếu { $count } bản ghi trong nhật ký của nó. Hãy xem `dancu cluster status` rồi thử lại.
 audit-salvage-unreadable = HÃY GIỮ LẠI THƯ MỤC DỮ LIỆU: các nút bỏ phiếu vẫn thiếu { $count } bản ghi trong nhật ký của nó, vì bản ghi { $position } bị hỏng hoặc đã niêm phong. Nếu bản sao lưu có bản ghi đó, hãy chạy `dancu audit fetch` rồi thử lại.
+audit-salvage-no-watermark = HÃY GIỮ LẠI THƯ MỤC DỮ LIỆU: tệp `mark` của nhật ký bị thiếu hoặc bị hỏng, nên nhật ký có thể đã có nhiều hơn { $count } bản ghi tìm thấy.
+audit-salvage-outdated = Thư mục dữ liệu này đã cũ: nó thiếu ít nhất { $count } bản ghi của nút. Hãy thử lại với thư mục mà nút dùng sau cùng.
 audit-salvage-no-log = nút không có nhật ký truy cập: { $path } không tồn tại
