@@ -27,7 +27,7 @@ use crate::raft::clocks::Clocks;
 use crate::raft::error::ProposeError;
 use crate::raft::levels::Offers;
 use crate::raft::peer::auth;
-use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, Me, To};
+use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, CONNECT_TIMEOUT, Client, KEEP_ALIVE, Me, To};
 use crate::raft::peer::chunk_size::ChunkSize;
 use crate::raft::peer::forward::{Class, Forwarder};
 pub use crate::raft::peer::forward::{LEADER_HINT, refusal};
@@ -150,6 +150,22 @@ impl PeerCalls {
 
     fn to(&self, member: &Member) -> Result<Client, Status> {
         self.with(member, |peer| peer.client.clone())
+    }
+
+    /// Makes a call with a short timeout and a small response.
+    ///
+    /// tonic starts a call's timeout only once it has a connection, and makes one attempt to connect for each waiting call in turn.
+    /// This allows for a single attempt, however many calls are waiting.
+    async fn call<Req, Res, F: Future<Output = Result<Response<Res>, Status>>>(
+        &self,
+        member: &Member,
+        message: Req,
+        limit: Duration,
+        send: impl FnOnce(Client, Request<Req>) -> F,
+    ) -> Result<Res, Status> {
+        let call =
+            tokio::time::timeout(CONNECT_TIMEOUT + limit, send(self.to(member)?, timed(message, limit)));
+        Ok(call.await.map_err(|_| Status::unavailable("the connection timed out"))??.into_inner())
     }
 
     /// The connection for heartbeats and votes. It is open before an election needs it, because the voters constantly call each
@@ -293,8 +309,8 @@ impl PeerCalls {
     /// # Errors
     /// The call's status; `UNIMPLEMENTED` from earlier versions.
     pub async fn hold_level(&self, member: &Member, hold: bool) -> Result<u32, Status> {
-        let request = timed(HoldLevelRequest { hold }, STATUS_TIMEOUT);
-        Ok(self.to(member)?.hold_level(request).await?.into_inner().level)
+        let send = |mut client: Client, request| async move { client.hold_level(request).await };
+        Ok(self.call(member, HoldLevelRequest { hold }, STATUS_TIMEOUT, send).await?.level)
     }
 
     /// Asks a member for records of its audit log, within `timeout`.
@@ -347,8 +363,8 @@ impl PeerCalls {
         member: &Member,
         timeout: Duration,
     ) -> Result<ListAuditLogsResponse, Status> {
-        let request = timed(ListAuditLogsRequest {}, timeout);
-        Ok(self.to(member)?.list_audit_logs(request).await?.into_inner())
+        let send = |mut client: Client, request| async move { client.list_audit_logs(request).await };
+        self.call(member, ListAuditLogsRequest {}, timeout, send).await
     }
 
     /// Asks a member for an excerpt of the audit log of any node, within `timeout`.
@@ -375,9 +391,9 @@ impl PeerCalls {
     /// # Errors
     /// The call's status.
     pub async fn status(&self, member: &Member) -> Result<NodeStatus, Status> {
-        let request = timed(NodeStatusRequest {}, STATUS_TIMEOUT);
-        let call = self.to(member)?.node_status(request).await?;
-        call.into_inner().status.ok_or_else(|| Status::internal("a response without a status"))
+        let send = |mut client: Client, request| async move { client.node_status(request).await };
+        let response = self.call(member, NodeStatusRequest {}, STATUS_TIMEOUT, send).await?;
+        response.status.ok_or_else(|| Status::internal("a response without a status"))
     }
 
     /// Exchanges incarnations with a member: see `identify`.
@@ -389,8 +405,8 @@ impl PeerCalls {
         member: &Member,
         request: IdentifyRequest,
     ) -> Result<IdentifyResponse, Status> {
-        let request = timed(request, IDENTIFY_TIMEOUT);
-        Ok(self.to(member)?.identify(request).await?.into_inner())
+        let send = |mut client: Client, request| async move { client.identify(request).await };
+        self.call(member, request, IDENTIFY_TIMEOUT, send).await
     }
 
     /// Sends this node's addresses to a voter, and asks whether this node is a member.
@@ -398,8 +414,8 @@ impl PeerCalls {
     /// # Errors
     /// The call's status; `UNIMPLEMENTED` from earlier versions.
     pub async fn announce(&self, voter: &Member, me: Member) -> Result<AnnounceResponse, Status> {
-        let request = timed(AnnounceRequest { member: Some(me) }, STATUS_TIMEOUT);
-        Ok(self.to(voter)?.announce(request).await?.into_inner())
+        let send = |mut client: Client, request| async move { client.announce(request).await };
+        self.call(voter, AnnounceRequest { member: Some(me) }, STATUS_TIMEOUT, send).await
     }
 }
 
@@ -436,4 +452,31 @@ pub async fn fence(me: &Me, to: To<'_>, request: FenceRequest) -> Result<FenceRe
     let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
     let request = timed(request, STRANGER_TIMEOUT);
     Ok(client.fence(request).await?.into_inner())
+}
+
+#[cfg(test)]
+mod tests {
+    use dancu_store::storage::data_dir::Identity;
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn calls_to_a_peer_that_drops_connection_attempts_time_out_together() {
+        let socket = tokio::net::TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let address = socket.local_addr().unwrap();
+        // Linux drops connection attempts while the backlog is full.
+        let _full = (socket.listen(0).unwrap(), std::net::TcpStream::connect(address).unwrap());
+        let member = Member { node_id: 2, peer_address: address.to_string(), ..Member::default() };
+        let identity = Identity { cluster_id: "cluster".to_owned(), node_id: 1, name: "one".to_owned() };
+        let calls = PeerCalls::new(Me::new(identity, None));
+
+        let begun = Instant::now();
+        let results = futures::future::join_all((0..20).map(|_| calls.status(&member))).await;
+        assert_eq!(begun.elapsed(), CONNECT_TIMEOUT + STATUS_TIMEOUT);
+        // The first call gets the error of its own attempt to connect.
+        assert!(
+            results.into_iter().skip(1).all(|result| result.unwrap_err().code() == tonic::Code::Unavailable)
+        );
+    }
 }

@@ -13,15 +13,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
-use dancu_proto::grpc_timeout;
-use futures::future::BoxFuture;
-use tonic::Status;
 use tonic::body::Body;
 use tonic::codegen::http::Request;
 use tonic::transport::{Channel, Error};
 use tower::Service;
-
-use super::channel::CONNECT_TIMEOUT;
 
 /// The addresses of the other nodes, by id. Cheap to clone.
 #[derive(Clone, Default)]
@@ -129,35 +124,20 @@ impl Route {
 impl Service<Request<Body>> for Route {
     type Response = <Channel as Service<Request<Body>>>::Response;
     type Error = Error;
-    type Future = BoxFuture<'static, Result<Self::Response, Error>>;
+    type Future = <Channel as Service<Request<Body>>>::Future;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Error>> {
         self.follow();
         self.channel.poll_ready(context)
     }
 
-    /// tonic starts a call's timeout only once it has a connection, and makes one attempt to connect for each waiting call in turn.
-    /// The limit here allows for a single attempt, however many calls are waiting.
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let timeout = request.headers().get("grpc-timeout").and_then(|it| grpc_timeout(it.to_str().ok()?));
-        let response = self.channel.call(request);
-        Box::pin(async move {
-            let Some(timeout) = timeout else { return response.await };
-            let limited = tokio::time::timeout(CONNECT_TIMEOUT + timeout, response).await;
-            limited.unwrap_or_else(|_| Ok(Status::unavailable("the connection timed out").into_http()))
-        })
+        self.channel.call(request)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use dancu_proto::peer::NodeStatusRequest;
-    use dancu_proto::peer::peer_client::PeerClient;
-    use hyper_util::rt::TokioIo;
-    use tokio::net::TcpStream;
-    use tokio::time::Instant;
     use tonic::transport::Endpoint;
 
     use super::*;
@@ -173,25 +153,6 @@ mod tests {
         assert_eq!((addresses.of(2).as_deref(), addresses.version()), (Some("b:1"), version));
         addresses.agree(2, "c:1");
         assert_eq!(addresses.of(2).as_deref(), Some("c:1"));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn calls_to_a_peer_that_drops_connection_attempts_time_out_together() {
-        let connect = |address: &str| {
-            let never = tower::service_fn(|_| std::future::pending::<std::io::Result<TokioIo<TcpStream>>>());
-            let endpoint = Endpoint::from_shared(format!("http://{address}"))?;
-            Ok(endpoint.connect_timeout(CONNECT_TIMEOUT).connect_with_connector_lazy(never))
-        };
-        let client = PeerClient::new(Route::new(2, "127.0.0.1:1", Addresses::default(), connect).unwrap());
-        let (begun, timeout) = (Instant::now(), Duration::from_millis(500));
-        let call = async |_| {
-            let mut request = tonic::Request::new(NodeStatusRequest {});
-            request.set_timeout(timeout);
-            client.clone().node_status(request).await.unwrap_err()
-        };
-        let errors = futures::future::join_all((0..20).map(call)).await;
-        assert_eq!(begun.elapsed(), CONNECT_TIMEOUT + timeout);
-        assert_eq!(errors.last().unwrap().code(), tonic::Code::Unavailable);
     }
 
     #[tokio::test]
