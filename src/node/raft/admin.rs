@@ -45,6 +45,9 @@ const MAX_LAG: u64 = 1000;
 /// How long a node has to respond and catch up before a change of voters.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// How often a leader hands over to its successor, if it is re-elected each time.
+const TRANSFER_ATTEMPTS: u32 = 3;
+
 /// Timeout for a membership change.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -342,7 +345,7 @@ impl Replica {
     /// Transfers leadership to the voter `to`, or to the most up-to-date voter when `to` is 0. Returns the new leader.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] when no voter is nearly up to date.
+    /// [`Error::ClusterState`] when no voter is nearly up to date, or none takes over.
     pub async fn transfer(&self, to: u64) -> Result<u64, Error> {
         if to == self.identity.node_id {
             return Ok(to);
@@ -352,21 +355,33 @@ impl Replica {
             id if leader::voters(&self.raft).contains(&id) => id,
             id => return Err(state(format!("node {id} does not vote"))),
         };
+        let successor = self.member_named(successor)?;
         // The leader accepts no writes during a transfer, so the transfer must not wait for a lagging successor.
-        self.caught_up(&self.member_named(successor)?)?;
+        self.caught_up(&successor)?;
+        for _ in 0..TRANSFER_ATTEMPTS {
+            let leader = self.offer_leadership(successor.node_id).await?;
+            if leader != self.identity.node_id {
+                return Ok(leader);
+            }
+            // One slow fsync can cost the successor its election. Writes continue while it recovers.
+            self.catch_up(&successor).await?;
+        }
+        Err(state(format!("{} was too slow to take over, and the leader was re-elected", successor.name)))
+    }
+
+    /// Makes `successor` start an election. Returns the next leader, which may be any voter, including this node.
+    async fn offer_leadership(&self, successor: u64) -> Result<u64, Error> {
+        let (me, term) = (self.identity.node_id, leader::term(&self.raft));
         let fatal = |e: openraft::errors::Fatal<_>| Error::Fault(e.to_string());
         self.raft.trigger().transfer_leader(successor).await.map_err(fatal)?;
-        let wait = self.raft.wait(Some(Duration::from_secs(10)));
-        let moved = wait.metrics(
-            |metrics| metrics.current_leader.is_some_and(|id| id != self.identity.node_id),
-            "another leader",
-        );
-        match moved.await {
-            Ok(metrics) => Ok(metrics.current_leader.unwrap_or(successor)),
-            Err(_) => {
-                Err(state(format!("node {successor} did not take over in time; there will be an election")))
-            }
-        }
+        let is_decided = |metrics: &RaftMetrics<TypeConfig>| {
+            metrics.current_leader.is_some_and(|id| id != me || metrics.current_term > term)
+        };
+        let decided =
+            self.raft.wait(Some(Duration::from_secs(10))).metrics(is_decided, "the next leader").await;
+        decided.ok().and_then(|metrics| metrics.current_leader).ok_or_else(|| {
+            state(format!("node {successor} did not take over in time; there will be an election"))
+        })
     }
 
     fn furthest_voter(&self) -> Option<u64> {
@@ -378,7 +393,7 @@ impl Replica {
         others.max_by_key(|(_, matched)| matched.map(|log_id| log_id.index)).map(|(id, _)| *id)
     }
 
-    /// Waits a few seconds for a member to catch up, because it may have been added only a moment ago.
+    /// Waits a few seconds for a member to catch up, because it may have been added, or this leader elected, only a moment ago.
     async fn catch_up(&self, member: &Member) -> Result<(), Error> {
         // Only the leader has replication metrics.
         let is_decided = |metrics: &RaftMetrics<TypeConfig>| {

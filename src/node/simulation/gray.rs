@@ -16,11 +16,11 @@ use dancu_ui::cluster::diagnosis::{Diagnosis, Finding};
 use dancu_ui::readiness;
 use rand::RngExt as _;
 use rand_chacha::ChaCha8Rng;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::cluster::Cluster;
 use super::elections::cluster_at;
-use super::operator;
+use super::{TICK, operator};
 use dancu_store::testing::simulated::{GrayFault, set_gray_fault};
 
 /// The time within which writes must resume and the status must report a fault, for nearby and for distant nodes. Both allow for
@@ -147,6 +147,54 @@ fn leader_stays_in_a_cluster_that_is_only_distant_or_slow() {
             Ok(())
         });
     }
+}
+
+/// Transfers leadership to a voter whose disk hangs during its election, again and again until the old leader wins the election
+/// that follows. Returns whether that transfer succeeded, and the number of terms that it took.
+async fn transfer_with_re_election(cluster: &Cluster, disk_recovers: bool) -> (bool, u64) {
+    let node = |host: usize| cluster.hosts()[host].node().unwrap();
+    let until = async |what: &str, holds: &dyn Fn() -> bool| {
+        let begun = Instant::now();
+        while !holds() {
+            assert!(begun.elapsed() < LIMITS[0], "waiting for {what}{}", cluster.describe());
+            sleep(TICK).await;
+        }
+    };
+    loop {
+        writes_resume(&clients(cluster), LIMITS[0]).await.unwrap();
+        until("all nodes to catch up", &|| cluster.has_converged()).await;
+        let old = cluster.leader().unwrap();
+        let (successor, term) = ((old + 1) % 3, node(old).about().term);
+        let hang = |is_on| set_gray_fault(&cluster.hosts()[successor].name, GrayFault::HungDisk, is_on);
+        let disturb = async {
+            until("the successor's election", &|| node(old).about().term > term).await;
+            hang(true);
+            until("the next leader", &|| cluster.leader().is_some_and(|it| node(it).about().term > term + 1))
+                .await;
+            hang(!disk_recovers);
+            cluster.leader()
+        };
+        let (replica, to) =
+            (node(old).replica().unwrap().clone(), node(successor).replica().unwrap().identity.node_id);
+        let (result, winner) = futures::future::join(replica.transfer(to), disturb).await;
+        hang(false);
+        println!("from {old} to {successor}: {winner:?} was elected, and the result is {result:?}");
+        if winner == Some(old) {
+            return (result.is_ok_and(|leader| leader == to), node(old).about().term - term);
+        }
+    }
+}
+
+#[test]
+fn re_elected_leader_repeats_a_transfer_only_if_the_successor_recovers() {
+    let (mut sim, cluster) = cluster_at(Duration::from_millis(20));
+    sim.client("test", async move {
+        operator::form(&cluster).await?;
+        assert_eq!(transfer_with_re_election(&cluster, true).await, (true, 3));
+        assert_eq!(transfer_with_re_election(&cluster, false).await, (false, 2));
+        Ok(())
+    });
+    sim.run().unwrap();
 }
 
 #[test]
