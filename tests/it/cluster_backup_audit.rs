@@ -383,6 +383,8 @@ async fn cluster_salvages_the_audit_records_of_a_node_that_cannot_start() {
     assert_eq!(run(&salvage)["salvaged_records"], 0);
     std::fs::remove_file(Path::new(kept).join("audit/5/mark")).unwrap();
     is_refused(&salvage, "`mark`");
+    let unknown = command::json(command::dancu(&salvage).arg("--json"), 1);
+    assert_eq!(unknown.get("missing_records"), Some(&Value::Null));
     run(&["cluster", "withdraw-receipt-keys", "5", "-e", &first]);
     is_refused(&salvage, "withdrawn");
 
@@ -391,6 +393,10 @@ async fn cluster_salvages_the_audit_records_of_a_node_that_cannot_start() {
         let counts = history(&second, uid).await?;
         let is_proved = command::run(["audit", "prove", "-e", &second, "5/1500"]).0 == 0;
         (is_proved && reads.iter().all(|read| counts.get(&read.request_id) == Some(&1))).then_some(())
+    })
+    .await;
+    eventually("its index to report the memory for them", TIMEOUT, async || {
+        (cluster.metric(1, "audit_index_buffer_bytes") > 1500.0).then_some(())
     })
     .await;
     eventually("the backup to have them", TIMEOUT, async || {

@@ -61,12 +61,15 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let copied = copy(&client, &mut tail, first).await?;
     let salvaged = copied.size.saturating_sub(first.size);
     let problem = problem(tail.size(), tail.has_watermark(), copied);
+    // Only the watermark tells how long the log was.
+    let missing =
+        tail.has_watermark().then(|| tail.size().max(copied.known_size).saturating_sub(copied.size));
     output.result(
         || {
             json!({
                 "node_id": identity.node_id,
                 "salvaged_records": salvaged,
-                "missing_records": tail.size().max(copied.known_size).saturating_sub(copied.size),
+                "missing_records": missing,
                 "pending_records": copied.pending_records,
                 "problem": problem,
             })
