@@ -43,6 +43,10 @@ fn entry(index: u64, payload: Payload) -> Entry {
     Entry { log_id: Some(LogId { term: 7, leader_id: 1, index }), payload: Some(payload) }
 }
 
+fn encoded(entry: &Entry) -> LogEntry {
+    LogEntry { id: entry.log_id.unwrap(), bytes: entry.encode_to_vec().into() }
+}
+
 /// Creates the data directory of a killed voter. Its last entry creates a person, and may or may not have been committed.
 fn left_behind(data: &Path) {
     let dir = DataDir::open(data, "central-3").unwrap();
@@ -68,7 +72,6 @@ fn left_behind(data: &Path) {
     ];
     let log = LogStore::open(data, &LogOptions::default(), Arc::new(())).unwrap();
     log.save_vote(Vote { term: 7, node_id: 1, committed: true }, Box::new(|_| ()));
-    let encoded = |entry: &Entry| LogEntry { id: entry.log_id.unwrap(), bytes: entry.encode_to_vec().into() };
     log.append(entries.iter().map(encoded).collect(), Box::new(|outcome| outcome.unwrap()));
     log.save_committed(entries[1].log_id);
     let state = StateStore::open(data, &StateOptions::default(), Arc::new(())).unwrap();
@@ -134,10 +137,20 @@ async fn recoveries_from_two_copies_of_a_node_start_at_different_numbers() {
 }
 
 #[tokio::test]
-async fn recovery_records_that_the_audit_logs_of_the_other_members_may_have_lost_their_ends() {
+async fn recovery_records_that_the_audit_logs_of_other_and_former_members_may_have_lost_their_ends() {
     let dir = tempfile::tempdir().unwrap();
     let config = config(&dir.path().join("left"));
     left_behind(&config.data_dir);
+    let mut without_first = look(&config).unwrap().membership;
+    without_first.members.remove(0);
+    without_first.voter_sets[0].node_ids.remove(0);
+    let log = LogStore::open(&config.data_dir, &LogOptions::default(), Arc::new(())).unwrap();
+    log.append(
+        vec![encoded(&entry(3, Payload::Membership(without_first)))],
+        Box::new(|outcome| outcome.unwrap()),
+    );
+    log.close();
+    drop(log);
     apply(&config, described(&config, ME), Vec::new()).await.unwrap();
     let fork = look(&config).unwrap().lineage.forks.remove(0);
     let gaps: Vec<_> =
