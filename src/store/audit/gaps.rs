@@ -6,9 +6,6 @@
 //! when a dead node was removed before its last records had been fetched.
 
 use dancu_proto::registry::{AuditGap, Checkpoint};
-use dancu_proto::store::AuditCatalogHead;
-
-use super::sealing::PERIOD_MS;
 
 /// The records of a log that exist.
 #[derive(Clone, Copy, Debug, Default)]
@@ -54,21 +51,6 @@ pub fn remaining(recorded: &[AuditGap], present: Present, committed: Option<&Che
         all.open_ended |= gap.open_ended;
     }
     recorded.iter().rfind(is_before).cloned().into_iter().chain(after).collect()
-}
-
-/// True if the catalog, as of `now_ms`, shows where a former member's log ends.
-///
-/// Until the voters seal them, only their copies tell of records after the committed checkpoint. Such records come from a node that
-/// was not drained, or from a restore to an earlier time, which began this cluster at `begun_ms`.
-pub fn is_end_cataloged(
-    head: &AuditCatalogHead,
-    committed: Option<&Checkpoint>,
-    begun_ms: u64,
-    now_ms: u64,
-) -> bool {
-    let (signed, signed_ms) = committed.map_or((0, 0), |it| (it.size, it.time_ms));
-    let quiet_ms = now_ms.saturating_sub(head.dated_ms.max(signed_ms).max(begun_ms));
-    head.end >= signed.max(1) && quiet_ms > 2 * PERIOD_MS
 }
 
 /// A time by another node's clock, or 0 if it is far in the future. A gap that began then would be missing from today's searches.
@@ -130,21 +112,6 @@ mod tests {
         assert_eq!(remaining(&twice, present(5, 10, 100), None), [start, gap((10, 12), true, (500, 900))]);
         // The second restore found the start in another archive.
         assert_eq!(remaining(&twice[..2], present(0, 10, 100), None), [end]);
-    }
-
-    #[test]
-    fn end_is_cataloged_only_once_later_records_would_have_been_sealed() {
-        let is_cataloged = |end, size: Option<u64>, days: [u64; 3]| {
-            let [dated_ms, time_ms, begun_ms] = days.map(|day| day * PERIOD_MS);
-            let committed = size.map(|size| Checkpoint { size, time_ms, ..Checkpoint::default() });
-            let head = AuditCatalogHead { end, dated_ms, ..AuditCatalogHead::default() };
-            is_end_cataloged(&head, committed.as_ref(), begun_ms, 10 * PERIOD_MS)
-        };
-        assert!(is_cataloged(5, Some(5), [7; 3]) && is_cataloged(5, None, [7; 3]));
-        assert!(!is_cataloged(4, Some(5), [7; 3]) && !is_cataloged(0, None, [0; 3]));
-        for recent in [[8, 7, 7], [7, 8, 7], [7, 7, 8], [7, 11, 7]] {
-            assert!(!is_cataloged(5, Some(5), recent), "{recent:?}");
-        }
     }
 
     #[test]

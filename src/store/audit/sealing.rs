@@ -16,7 +16,7 @@ use super::{Audit, AuditError, Owner, excerpt, record};
 use crate::storage::ranges::Ranges;
 
 /// A segment covers at most this period, and is sealed at its end. Retention is therefore late by at most two of them.
-pub(super) const PERIOD_MS: u64 = 86_400_000;
+const PERIOD_MS: u64 = 86_400_000;
 
 /// A record that is further in the future says nothing about the time.
 const CLOCK_TOLERANCE_MS: u64 = 3_600_000;

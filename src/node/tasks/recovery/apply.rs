@@ -43,7 +43,6 @@ use super::numbering::{HighWater, RANDOM_DISTANCE};
 use super::{CHUNK_BYTES, Recovered, damage, decoded, described, last_membership, locked};
 use crate::raft::leader::voters_of;
 use crate::raft::stores;
-use dancu_store::audit::gaps;
 use dancu_store::storage::data_dir::{DataDir, Identity, give_to_owner};
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::lineage;
@@ -154,11 +153,9 @@ impl NewCluster {
             let (applied, at_ms) = (self.state.applied(), now_ms());
             let known = others.with(applied.revision, applied.time_ms);
             let resume_at = known.resume_at(at_ms, random_distance());
-            let begun_ms = lineage.forks.iter().nth_back(1).map_or(0, |earlier| earlier.at_ms);
             if let Some(fork) = lineage.forks.last_mut() {
                 (fork.chain_hash, fork.at_ms) = (applied.chain_hash, at_ms);
-                fork.audit_gaps =
-                    audit_gaps.map_or_else(|| self.lost_audit_logs(begun_ms, at_ms.max(known.at_ms)), Ok)?;
+                fork.audit_gaps = audit_gaps.unwrap_or_else(|| self.lost_audit_logs(at_ms.max(known.at_ms)));
             }
             // Read now, because this hash is no longer available once the log continues.
             lineage::write(self.dir.path(), &lineage)?;
@@ -169,20 +166,16 @@ impl NewCluster {
         self.settle(Log::Keep, Some(lineage))
     }
 
-    /// A gap in the audit log of every other member, and of each former member whose end is uncertain. A search narrows it to the
-    /// records that the new cluster really lacks (see `audit::gaps`). The old cluster began at `begun_ms`.
-    fn lost_audit_logs(&self, begun_ms: u64, until_ms: u64) -> Result<Vec<AuditGap>, StorageError> {
-        let mut lost: BTreeSet<u64> = self.membership()?.members.iter().map(|it| it.node_id).collect();
-        let applied = self.state.applied();
-        for node_id in 1..applied.next_node_id {
-            let (head, committed) = (self.state.audit_head(node_id)?, self.state.audit_checkpoint(node_id)?);
-            if !gaps::is_end_cataloged(&head, committed.as_ref(), begun_ms, applied.time_ms) {
-                lost.insert(node_id);
-            }
-        }
-        lost.remove(&self.member.node_id);
-        let gap = |node_id| AuditGap { node_id, open_ended: true, until_ms, ..AuditGap::default() };
-        Ok(lost.into_iter().map(gap).collect())
+    /// A gap in the audit log of every other node. A search narrows it to the records that the new cluster really lacks (see
+    /// `audit::gaps`).
+    ///
+    /// This includes former members, however long ago they left. The replicated state does not show where their logs end: after a
+    /// removal without draining, a salvage or a restore to an earlier time, only the voters' copies do.
+    fn lost_audit_logs(&self, until_ms: u64) -> Vec<AuditGap> {
+        let others = (1..self.state.applied().next_node_id).filter(|node_id| *node_id != self.member.node_id);
+        others
+            .map(|node_id| AuditGap { node_id, open_ended: true, until_ms, ..AuditGap::default() })
+            .collect()
     }
 
     /// Fails if a table file is corrupt. This precedes step 1, because the node cannot return to its old cluster afterwards.

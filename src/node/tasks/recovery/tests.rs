@@ -10,7 +10,9 @@ use dancu_domain::level::HIGHEST;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{CreatePerson, Write};
 use dancu_proto::store::command::Op;
-use dancu_proto::store::{Batch, Blank, Command, Fork, NumberedMember, VoterSet};
+use dancu_proto::store::{
+    AuditCatalogEntry, Batch, Blank, Command, Fork, NumberedMember, SealAuditSegment, VoterSet,
+};
 use dancu_runtime::config::Role;
 use dancu_testkit::fixtures::{context, plain_person};
 
@@ -144,11 +146,17 @@ async fn recovery_records_that_the_audit_logs_of_other_and_former_members_may_ha
     let mut without_first = look(&config).unwrap().membership;
     without_first.members.remove(0);
     without_first.voter_sets[0].node_ids.remove(0);
+    // A log that seems to have ended a year ago may have been salvaged just now.
+    let sealed = AuditCatalogEntry { node_id: 1, end: 5, until_ms: 9, ..AuditCatalogEntry::default() };
+    let seal = SealAuditSegment { entry: Some(sealed), ..SealAuditSegment::default() };
+    let commands = vec![Command { op: Some(Op::SealAuditSegment(seal.into())), ..Command::default() }];
+    let batch = Batch { proposed_at_ms: 365 * 86_400_000, level: HIGHEST, commands, ..Batch::default() };
+    let entries = [
+        entry(3, Payload::Membership(without_first)),
+        entry(4, Payload::Batch(batch.encode_to_vec().into())),
+    ];
     let log = LogStore::open(&config.data_dir, &LogOptions::default(), Arc::new(())).unwrap();
-    log.append(
-        vec![encoded(&entry(3, Payload::Membership(without_first)))],
-        Box::new(|outcome| outcome.unwrap()),
-    );
+    log.append(entries.iter().map(encoded).collect(), Box::new(|outcome| outcome.unwrap()));
     log.close();
     drop(log);
     apply(&config, described(&config, ME), Vec::new()).await.unwrap();
