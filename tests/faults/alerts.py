@@ -164,7 +164,8 @@ def new_node(cluster, recording):
     new.start()
     recording.targets.append(new)
     recording.observe(minutes=20)
-    large = ["--append", "OUTPUT", "-d", new.host, "-p", "tcp", "--dport", 7002, "--match", "length", "--length", "4000:"]
+    # An open range would end at 65,535 bytes, and some kernels send larger packets over loopback.
+    large = ["--append", "OUTPUT", "-d", new.host, "-p", "tcp", "--dport", 7002, "--match", "length", "!", "--length", "0:3999"]
     run("iptables", *large, "--match", "quota", "--quota", 70_000, "--jump", "ACCEPT")
     run("iptables", *large, "--jump", "DROP")
     adding = threading.Thread(target=cluster.dancu, args=("cluster", "add", new.peer))
