@@ -170,7 +170,9 @@ impl Events {
     fn divorce(&mut self) -> Kind {
         let one = self.pick(|known| known.spouse.is_some() && known.in_use());
         let other = self.known(one).spouse.unwrap_or_else(|| 1 + self.random.below(self.world.people()));
-        let on = Some(self.day(self.known(one).married_on.unwrap_or(self.known(one).born).year - 2, 0..30));
+        // The year is 0 for an unknown uid.
+        let year = self.known(one).married_on.unwrap_or(self.known(one).born).year;
+        let on = Some(self.day(year.saturating_sub(2), 0..30));
         event(Life::Divorce(Divorce { one: Some(key(one)), other: Some(key(other)), on }))
     }
 

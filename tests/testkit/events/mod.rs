@@ -83,3 +83,17 @@ impl Iterator for Events {
         Some(PredictedEvent { write, outcome })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// While few people exist, an event often finds nobody who is eligible and names an unknown uid.
+    #[test]
+    fn every_seed_generates_events_for_a_small_population() {
+        crate::seeds::search(crate::seeds::seeds(500), |seed| {
+            std::panic::catch_unwind(|| Events::new(seed).take(200).for_each(drop))
+                .map_err(|_| "the generator panicked".to_owned())
+        });
+    }
+}
