@@ -460,7 +460,7 @@ async fn data_format_of_an_unsealed_audit_trail_is_migrated() {
         let (folder, fixture) = unpacked(name);
         let data = fixture.join("data");
         let host = Host {
-            enter: crate::cluster_clocks::shifted(folder.path(), 2 * 86_400),
+            enter: crate::cluster::clocks::shifted(folder.path(), 2 * 86_400),
             ..Host::near(data.clone())
         };
         let address = host.peer_address();

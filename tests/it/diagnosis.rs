@@ -11,7 +11,7 @@ use dancu_harness::command::{dancu, json, run};
 use dancu_harness::{Cluster, TIMEOUT, eventually};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::cluster_backup::backed_up;
+use crate::cluster::backup::backed_up;
 
 fn hang_up(node: &Process) {
     let pid = Pid::from_raw(i32::try_from(node.pid().unwrap()).unwrap()).unwrap();

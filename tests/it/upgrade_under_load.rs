@@ -30,8 +30,8 @@ use dancu_testkit::seeds::seed;
 use dancu_testkit::workload::{Workload, WorkloadResult};
 use tokio_util::sync::CancellationToken;
 
-use crate::cluster_judged::{CALLS, judge_all};
-use crate::cluster_sealed::{assert_reveals_nothing, is_encrypted};
+use crate::cluster::judged::{CALLS, judge_all};
+use crate::cluster::sealed::{assert_reveals_nothing, is_encrypted};
 
 /// The number of central nodes, and the total number of nodes.
 const CENTRAL: usize = 3;

@@ -12,7 +12,7 @@ use rand::seq::IndexedRandom as _;
 
 use super::load::READ_PERSON;
 use super::site::{RETENTION_DAYS, Site, until};
-use crate::cluster_clocks::shifted_program;
+use crate::cluster::clocks::shifted_program;
 
 /// The files in the directories of a node's audit logs, each with the name of its directory.
 fn audit_files(data: &Path) -> Vec<(String, PathBuf)> {

@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 use tokio::task::JoinSet;
 
-use crate::cluster_backup::{backed_up, burn, newest, restore};
+use crate::cluster::backup::{backed_up, burn, newest, restore};
 
 /// The provincial node that writes the backup.
 const WRITER: usize = 3;

@@ -14,7 +14,7 @@ use dancu_harness::api::{self, create, within};
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, eventually};
 
-use crate::cluster_snapshot::short_log;
+use crate::cluster::snapshot::short_log;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {

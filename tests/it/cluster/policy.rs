@@ -17,7 +17,7 @@ use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options};
 use tonic::Code;
 use tonic::transport::{Channel, Endpoint};
 
-use crate::cluster_permissions::{certificate, claim, client, policy, verifies};
+use crate::cluster::permissions::{certificate, claim, client, policy, verifies};
 
 /// The reason of an error; UNSPECIFIED if there was none.
 pub fn refused<T>(answer: Result<T, ClientError>) -> ErrorReason {

@@ -38,7 +38,7 @@ use dancu_harness::{AGENCY, Cluster, api, http_get, options};
 use prost::Message;
 use tonic::transport::Channel;
 
-use crate::cluster_roles::{Method, call, expected, methods, reason};
+use crate::cluster::roles::{Method, call, expected, methods, reason};
 
 /// Methods without personal data, which every agency may call.
 const OF_NOBODY: [&str; 9] = [

@@ -10,7 +10,7 @@ use dancu_harness::command::run;
 use dancu_harness::people::citizen;
 use dancu_harness::{AGENCY, Cluster, api};
 
-use crate::cluster_permissions::{client, policy};
+use crate::cluster::permissions::{client, policy};
 
 /// Authorizes an agency for a single purpose, which is named after the agency.
 async fn licensed(cluster: &Cluster, operator: &Client, id: &str, permitted: AccessPolicy) -> Client {

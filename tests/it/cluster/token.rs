@@ -10,9 +10,9 @@ use dancu::proto::registry::{
 use dancu_harness::people::{citizen, personal_id};
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
-use crate::cluster_backup::{backed_up, burn, newest, restore};
-use crate::cluster_permissions::{claim, client, policy, verifies};
-use crate::cluster_policy::{NAME, create, refused};
+use crate::cluster::backup::{backed_up, burn, newest, restore};
+use crate::cluster::permissions::{claim, client, policy, verifies};
+use crate::cluster::policy::{NAME, create, refused};
 
 /// Authorizes two agencies that identify people by token.
 async fn shops(cluster: &Cluster) {

@@ -10,8 +10,8 @@ use dancu::proto::registry::{
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 
-use crate::cluster_permissions::{client, policy, verifies};
-use crate::cluster_policy::{NAME, consent, create, refused, relying, says};
+use crate::cluster::permissions::{client, policy, verifies};
+use crate::cluster::policy::{NAME, consent, create, refused, relying, says};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_provinces_agency_sees_only_residents() {

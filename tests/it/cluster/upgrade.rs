@@ -28,7 +28,7 @@ use dancu_harness::people::{citizen, residence};
 use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, eventually, options};
 use tokio::time::Instant;
 
-use crate::cluster_permissions::certificate;
+use crate::cluster::permissions::certificate;
 use crate::data_format::{SECOND_RELEASE, start, unpacked};
 
 const FOLDERS: &str = "cluster_of_first_release";

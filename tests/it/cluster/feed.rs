@@ -15,7 +15,7 @@
 //! - A consumer whose cursor is too old can never resume. See
 //!   `snapshot_restarts_only_when_the_history_no_longer_reaches_the_cursor`.
 //! - The cluster is recovered after quorum loss, and a consumer that resumes from its old cursor misses changes. See
-//!   `cluster_lineage_after_a_lost_majority` (`tests/it/cluster_lineage.rs`).
+//!   `cluster_lineage_after_a_lost_majority` (`tests/it/cluster/lineage.rs`).
 //! - One event causes several changes with the same position, and some are skipped. See `scans_return_every_change_once_in_order`
 //!   (`src/store/storage/state/tests/feed.rs`).
 //! - An interrupted snapshot starts again from the beginning. See `interrupted_snapshot_continues_unless_the_feed_was_narrowed`.
@@ -73,7 +73,7 @@ use tonic::Code;
 
 use self::copy::Kept;
 use self::register::{PROVINCES, Writer};
-use crate::cluster_permissions::{certificate, policy};
+use crate::cluster::permissions::{certificate, policy};
 
 const FIELDS: [PersonField; 5] = [
     PersonField::PersonalId,
