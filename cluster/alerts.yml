@@ -6,7 +6,7 @@
 #       static_configs: [{targets: ["central-1.dancu.example:7003", "central-2.dancu.example:7003"]}]
 #
 # Severity "page" needs immediate action: calls fail, or will within hours. "ticket" can wait until the next morning. The remedies
-# are in docs/troubleshooting.md. scripts/try-alerts tests the rules.
+# are in docs/troubleshooting.md. scripts/trials/try-alerts tests the rules.
 #
 # A rule about a metric cannot fire once that metric is gone. The first four rules therefore report whatever is missing: a job, a
 # target, a response, or a metric. Rules about facts that outlast a node, such as a full disk, use the last value of the past hour.
@@ -43,7 +43,7 @@ groups:
           summary: "{{ $labels.instance }} does not respond"
           description: Start it, or repair the network. It catches up automatically.
 
-      # Lists every metric that the rules use and that a member with TLS always has. scripts/try-alerts checks the list.
+      # Lists every metric that the rules use and that a member with TLS always has. scripts/trials/try-alerts checks the list.
       - alert: DancuMetricsMissing
         expr: |
           up{job=~"dancu.*"} == 1 unless on (job, instance) (

@@ -1,4 +1,4 @@
-# What the rules of cluster/alerts.yml do, for `promtool test rules`: run by scripts/try-alerts.
+# What the rules of cluster/alerts.yml do, for `promtool test rules`: run by scripts/trials/try-alerts.
 #
 # Most tests give a node only the metrics that matter to them, and therefore ignore DancuMetricsMissing. The script tests that rule
 # with each metric.

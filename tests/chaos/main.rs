@@ -1,4 +1,4 @@
-//! The chaos test (`scripts/chaos`). It runs five real node processes, injects faults, and checks every response.
+//! The chaos test (`scripts/faults/chaos`). It runs five real node processes, injects faults, and checks every response.
 //!
 //! | Module | Purpose |
 //! |---|---|
@@ -77,7 +77,7 @@ const GROUPS: u32 = 3;
 
 /// Run five nodes under faults, and check every answer.
 #[derive(Parser)]
-#[command(name = "scripts/chaos", after_help = list())]
+#[command(name = "scripts/faults/chaos", after_help = list())]
 struct Arguments {
     /// Duration of the faults in seconds.
     #[arg(long, default_value_t = 60)]
@@ -148,8 +148,8 @@ impl Arguments {
     /// The command that reproduces the run.
     fn command(&self, seed: u64) -> String {
         let mut command = match self.hours {
-            Some(hours) => format!("scripts/chaos --hours {hours} --seed {seed}"),
-            None => format!("scripts/chaos --seconds {} --seed {seed}", self.seconds),
+            Some(hours) => format!("scripts/faults/chaos --hours {hours} --seed {seed}"),
+            None => format!("scripts/faults/chaos --seconds {} --seed {seed}", self.seconds),
         };
         let flags =
             [(" --near", self.near), (" --netns", self.netns && !self.disks), (" --disks", self.disks)];
@@ -170,7 +170,7 @@ async fn main() -> ExitCode {
     let faults = match arguments.chosen() {
         Ok(faults) => faults,
         Err(error) => {
-            eprintln!("scripts/chaos: {error}");
+            eprintln!("scripts/faults/chaos: {error}");
             return ExitCode::from(2);
         }
     };
@@ -179,7 +179,7 @@ async fn main() -> ExitCode {
         Ok(Verdict::Broken) => ExitCode::FAILURE,
         Ok(Verdict::Rejected) => ExitCode::from(3),
         Err(error) => {
-            eprintln!("scripts/chaos: the harness failed: {error}");
+            eprintln!("scripts/faults/chaos: the harness failed: {error}");
             ExitCode::from(3)
         }
     }

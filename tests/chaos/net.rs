@@ -1,7 +1,7 @@
 //! A virtual network with one namespace per node, joined by a bridge. This program is attached to the bridge, so it can reach
 //! every node no matter which links are cut.
 //!
-//! Everything is set up inside a network namespace and a mount namespace that `scripts/chaos` creates. Both namespaces disappear
+//! Everything is set up inside a network namespace and a mount namespace that `scripts/faults/chaos` creates. Both namespaces disappear
 //! when this program exits, so nothing is left behind, even after a crash.
 
 use std::fs::File;

@@ -1,4 +1,4 @@
-"""Causes a fault in a real cluster for each paging rule, and evaluates the rules on what the nodes export. scripts/try-alerts runs it.
+"""Causes a fault in a real cluster for each paging rule, and evaluates the rules on what the nodes export. scripts/trials/try-alerts runs it.
 
     python alerts.py DANCU [SCENARIO..]
 

@@ -1,4 +1,4 @@
-"""Tests the connection recipes while one of three nodes is faulty. scripts/try-failover prepares the clients and DNS, and runs it.
+"""Tests the connection recipes while one of three nodes is faulty. scripts/trials/try-failover prepares the clients and DNS, and runs it.
 
     python failover.py DANCU CLIENTS [SCENARIO..]
 

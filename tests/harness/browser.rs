@@ -113,7 +113,7 @@ fn location(response: &str) -> Option<&str> {
 }
 
 impl Browser {
-    /// Opens pages in a real browser, if `DANCU_BROWSER` specifies a program that does so; see `scripts/try-console`.
+    /// Opens pages in a real browser, if `DANCU_BROWSER` specifies a program that does so; see `scripts/trials/try-console`.
     pub fn look(&self, state: &str, paths: &[&str]) {
         let Some(program) = std::env::var_os("DANCU_BROWSER") else { return };
         let mut looks = Command::new(program);

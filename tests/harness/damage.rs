@@ -9,7 +9,7 @@ use dancu_store::storage::sealing::{Keyring, Masters};
 
 /// Whether a flipped bit would count as corruption, which requires several writes in the newest log file. The last write may not
 /// have been acknowledged, so the node is right to start without it. A node that has just restarted has no writes in the file.
-#[allow(dead_code, reason = "scripts/chaos uses it")]
+#[allow(dead_code, reason = "scripts/faults/chaos uses it")]
 pub fn is_possible(config: &NodeConfig) -> bool {
     let keyring = Keyring::open_to_read(&config.data_dir, Masters::of(&config.encryption).unwrap()).unwrap();
     written(&config.data_dir).is_some_and(|(path, _)| {
@@ -24,7 +24,7 @@ fn start(path: &Path) -> u64 {
 }
 
 /// The end offset of the first write in a file. A write consists of one or more RocksDB records, each with a 7-byte header.
-#[allow(dead_code, reason = "scripts/chaos uses it")]
+#[allow(dead_code, reason = "scripts/faults/chaos uses it")]
 fn first_write(content: &[u8]) -> u64 {
     let mut end = 0;
     loop {

@@ -26,7 +26,7 @@
 //! The node of an encrypted fixture had the master key [`MASTER_KEY`] and an audit log. Its two imports were the first 30 and the
 //! last 10 people of `dancu generate --seed 7 --count 40`, followed by `dancu person get --uid 1 --officer officer-4711`.
 //!
-//! `scripts/make-fixture` of release 0.4.0 created the fixture `audit_trail`, which has a data directory of cluster version 4 and its backup. An
+//! `scripts/compatibility/make-fixture` of release 0.4.0 created the fixture `audit_trail`, which has a data directory of cluster version 4 and its backup. An
 //! officer with a certificate and a daily limit registers, moves and reads two people, and another agency protects them. The
 //! snapshot has the first person, and only the Raft log has the second. The fixture also has the node's own output of
 //! `dancu cluster digest` and `dancu audit find`. Its protections last until 2399, and no retention period is set.

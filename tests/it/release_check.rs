@@ -8,7 +8,8 @@ use std::process::Command;
 /// Commits a stand-in for a script. It appends its name and arguments to `target/calls`.
 fn stand_in(root: &Path, name: &str, ending: &str) {
     let path = root.join("scripts").join(name);
-    fs::write(&path, format!("#!/bin/sh\necho {name} \"$@\" >>target/calls\n{ending}\n")).unwrap();
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(&path, format!("#!/bin/sh\necho ${{0##*/}} \"$@\" >>target/calls\n{ending}\n")).unwrap();
     fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
     let commit =
         "git init -q && git add . && git -c user.name=test -c user.email=test@example.org commit -qm test";
@@ -42,9 +43,9 @@ fn results_survive_an_interruption_and_count_only_for_their_commit() {
         fs::copy(Path::new(env!("CARGO_MANIFEST_DIR")).join(name), root.join(name)).unwrap();
     }
     fs::write(root.join(".gitignore"), "target\n").unwrap();
-    stand_in(root, "upgrade", "");
-    stand_in(root, "overload", "[ -e target/once ] || { touch target/once; kill -9 $PPID; }");
-    stand_in(root, "simulate", "exit 1");
+    stand_in(root, "compatibility/upgrade", "");
+    stand_in(root, "faults/overload", "[ -e target/once ] || { touch target/once; kill -9 $PPID; }");
+    stand_in(root, "faults/simulate", "exit 1");
     let checks = ["upgrade", "overload", "simulation"];
 
     let (code, _, calls) = release_check(root, &checks);
@@ -65,7 +66,7 @@ fn results_survive_an_interruption_and_count_only_for_their_commit() {
         assert!(table.contains(row), "{table}");
     }
 
-    stand_in(root, "simulate", "");
+    stand_in(root, "faults/simulate", "");
     let (code, table, _) = release_check(root, &["simulation"]);
     assert_eq!(code, Some(3));
     assert!(
@@ -73,6 +74,6 @@ fn results_survive_an_interruption_and_count_only_for_their_commit() {
         "{table}"
     );
 
-    fs::write(root.join("scripts/upgrade"), "changed").unwrap();
+    fs::write(root.join("scripts/compatibility/upgrade"), "changed").unwrap();
     assert_eq!(release_check(root, &checks), (Some(1), String::new(), String::new()));
 }

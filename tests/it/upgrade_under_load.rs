@@ -1,6 +1,6 @@
 //! Tests a rolling upgrade under load. By default, there is only one build, and the test restarts the nodes one at a time.
 //!
-//! When `scripts/upgrade` runs the test, it supplies an old and a new build. The test then upgrades each node in turn, makes it
+//! When `scripts/compatibility/upgrade` runs the test, it supplies an old and a new build. The test then upgrades each node in turn, makes it
 //! the leader if it is a voter, downgrades it, and upgrades it again. Finally, the cluster raises its cluster version, which
 //! determines the kinds of entries that the Raft log may contain. From then on, the old build must refuse to start.
 //!

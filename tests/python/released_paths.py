@@ -1,4 +1,4 @@
-"""Compiles a use of every public path in rustdoc's JSON against a build of the library. Run by scripts/check-paths.
+"""Compiles a use of every public path in rustdoc's JSON against a build of the library. Run by scripts/compatibility/check-paths.
 
     python released_paths.py DIRECTORY libdancu.rmeta
 

@@ -30,13 +30,13 @@
 //!
 //! A simulated crash drops the host's runtime at the end of a simulation step, so all its tasks end at their current await
 //! points. Data in the log's queue or in RocksDB's memory is lost, but data that was written to files survives, even without an
-//! fsync. The loss of unsynced writes is tested by `scripts/chaos --disks`, which simulates power failures on real file systems.
+//! fsync. The loss of unsynced writes is tested by `scripts/faults/chaos --disks`, which simulates power failures on real file systems.
 //!
 //! Deliberately absent:
 //!
 //! - Duplicated and reordered messages within a connection, because nodes use TCP, which prevents both. Reordering still occurs
 //!   between different connections, and duplicates still occur when callers retry requests.
-//! - Paused nodes, because turmoil cannot stop the clock of a single host. `scripts/chaos` tests them.
+//! - Paused nodes, because turmoil cannot stop the clock of a single host. `scripts/faults/chaos` tests them.
 
 mod cluster;
 mod coverage;

@@ -21,7 +21,7 @@
 //!   survive a round trip.
 //!
 //! A target panics if a check fails. An input that cannot be decoded is not a failure. The tests in `fuzz/tests.rs` need no
-//! fuzzer: they pass the inputs in `tests/fuzz/corpus`, and mutations of those inputs, to the targets. `scripts/fuzz` runs the
+//! fuzzer: they pass the inputs in `tests/fuzz/corpus`, and mutations of those inputs, to the targets. `scripts/faults/fuzz` runs the
 //! fuzzer.
 
 use std::path::Path;

@@ -70,7 +70,9 @@ impl Baselines {
             match &found {
                 Some(version) => step(&format!("starting {version} with three replicas")),
                 None => {
-                    step(&format!("WITHOUT {name}, which is not installed: see scripts/baselines --help"));
+                    step(&format!(
+                        "WITHOUT {name}, which is not installed: see scripts/release/baselines --help"
+                    ));
                 }
             }
             found.map(|version| versions.push(version)).is_some()

@@ -38,7 +38,7 @@ pub fn newest(place: &str) -> Option<u64> {
     status(place)?["restorable"].as_array()?.last()?["to"]["revision"].as_u64()
 }
 
-/// The backup location: a directory, or an object store set in the environment, as by `scripts/try-backup`.
+/// The backup location: a directory, or an object store set in the environment, as by `scripts/trials/try-backup`.
 fn place(folder: &Path) -> String {
     if let Ok(store) = std::env::var("DANCU_TEST_STORE") {
         // s3s-fs rejects object names longer than 161 characters.

@@ -1,7 +1,7 @@
 //! Tests the web console over HTTP. Every page must load in English and in Vietnamese, even after the cluster has lost its leader
 //! and then its quorum. Cross-site requests must be rejected.
 //!
-//! `scripts/try-console` opens the same pages in a real browser, in each state of the cluster.
+//! `scripts/trials/try-console` opens the same pages in a real browser, in each state of the cluster.
 
 use dancu::cli::lab::fleet::Process;
 use dancu::proto::registry::CreatePerson;

@@ -1,5 +1,5 @@
 //! A short linearizability test. Eight clients read and write a few records through all nodes while leaders are killed or paused.
-//! Both checkers in `tests/testkit/check` must accept the history of the calls. `scripts/chaos` is the long version of this test.
+//! Both checkers in `tests/testkit/check` must accept the history of the calls. `scripts/faults/chaos` is the long version of this test.
 
 use std::sync::atomic::Ordering::Relaxed;
 

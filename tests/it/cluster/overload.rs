@@ -1,5 +1,5 @@
 //! Sends a cluster three times as many calls as it can serve. Accepted calls must complete quickly, the others must be rejected
-//! immediately with a retry delay, and memory must not grow. `scripts/overload` runs the same test for minutes.
+//! immediately with a retry delay, and memory must not grow. `scripts/faults/overload` runs the same test for minutes.
 //!
 //! The nodes and the load generator each get half of the CPUs. This keeps the load generator from taking CPU time from the nodes,
 //! as if it ran on another machine.

@@ -4,7 +4,7 @@
 //! answered read, and every withdrawal of access. A disaster may lose only what the commands reported before it was confirmed. At any
 //! time, a search lists each read that was listed before, or says that it is incomplete.
 //!
-//! `scripts/procedures` runs many seeds. A seed fixes the procedures and their targets, but not the timing.
+//! `scripts/faults/procedures` runs many seeds. A seed fixes the procedures and their targets, but not the timing.
 
 mod disasters;
 mod load;

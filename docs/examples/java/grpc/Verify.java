@@ -1,5 +1,5 @@
 // Uses the recipe in Nodes.java, with the code that protoc generates from verification.proto. Starts a verification for each input
-// line, and prints the line with the outcome. scripts/try-failover shows how to compile it.
+// line, and prints the line with the outcome. scripts/trials/try-failover shows how to compile it.
 //
 //     java Verify registry.dancu.example:7001 DIRECTORY 001190987654
 

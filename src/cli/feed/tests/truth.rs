@@ -1,5 +1,5 @@
 //! A randomized test that a deduplicating webhook receiver converges to the state of the registry, despite receiver failures,
-//! changes of the feed definition, and restarts of `dancu feed post`. `scripts/try-feed` runs it with more events.
+//! changes of the feed definition, and restarts of `dancu feed post`. `scripts/trials/try-feed` runs it with more events.
 
 use std::collections::BTreeMap;
 use std::path::Path;
