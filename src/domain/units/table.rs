@@ -60,7 +60,8 @@ impl Table {
         let mut units = Vec::new();
         units.extend(units63(&parts));
         units.extend(units34(&parts));
-        units.sort_unstable_by(|a, b| a.key().cmp(&b.key()));
+        // The data files are mostly in order, which the stable sort exploits.
+        units.sort_by(|a, b| a.key().cmp(&b.key()));
         let place = |edition, code| {
             let found = units.binary_search_by(|unit| unit.key().cmp(&key(edition, code)));
             position(found.expect("a part is made of units of the lists"))
@@ -96,9 +97,9 @@ impl Parts {
             .flat_map(|(v63, now)| now.split_ascii_whitespace().map(move |commune| (v63, commune)))
             .map(|(v63, commune)| Part { v63, v34: [province34[commune], commune] })
             .collect();
-        by63.sort_unstable();
+        by63.sort();
         let mut order: Vec<_> = (0..by63.len()).collect();
-        order.sort_unstable_by_key(|&i| (by63[i].v34, by63[i].v63));
+        order.sort_by_key(|&i| by63[i].v34);
         let mut in34 = vec![0; by63.len()];
         for (place, &i) in order.iter().enumerate() {
             in34[i] = position(place);
@@ -190,7 +191,9 @@ fn range<const N: usize>(
     of: impl Fn(&Part) -> &[&'static str; N],
 ) -> Range<usize> {
     let start = parts.partition_point(|part| of(part)[..path.len()] < *path);
-    start..parts.partition_point(|part| of(part)[..path.len()] <= *path)
+    // Most units have a single part.
+    let count = parts[start..].iter().take_while(|part| of(part).starts_with(path)).count();
+    start..start + count
 }
 
 fn position(place: usize) -> u16 {
