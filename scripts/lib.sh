@@ -15,8 +15,19 @@ cache_dir=${XDG_CACHE_HOME:-$HOME/.cache}/dancu
 # The Python environment, which tests/python/venv.sh creates.
 # shellcheck disable=SC2034
 venv=$cache_dir/python-$(sha256sum docs/examples/python/requirements.txt | cut -c 1-16)
+
+# Selects the Cargo profile of this script and of those that it calls, and sets $dancu to that profile's binary.
+use_profile() {
+    export BUILD_PROFILE=$1
+    profile=$1
+    # shellcheck disable=SC2034
+    dancu=$target_dir/${profile/#dev/debug}/dancu
+}
+use_profile "${BUILD_PROFILE:-dev}"
+
+# The packages that have tests. criterion would change the features of their dependencies.
 # shellcheck disable=SC2034
-dancu=$target_dir/release/dancu
+tested=(--workspace --exclude dancu-microbenchmarks)
 
 # rustup installs cargo here, but PATH only includes it after a new login.
 export PATH="$PATH:${CARGO_HOME:-$HOME/.cargo}/bin"
@@ -34,6 +45,14 @@ note() { printf '%s    %s%s\n' "$dim" "$*" "$plain" >&2; }
 die() {
     printf '%s: %s\n' "${0##*/}" "$*" >&2
     exit 1
+}
+
+# Runs the integration tests of any tier whose names contain one of the arguments, one at a time and without a timeout.
+integration_tests() {
+    local run=(cargo test --locked --profile "$profile" --package dancu --test it -- --include-ignored "$@") listed
+    listed=$("${run[@]}" --list)
+    [[ $listed == *': test'* ]] || die "no test matches $*"
+    "${run[@]}" --nocapture --test-threads 1
 }
 
 # Runs cargo with the bundled RocksDB, even if scripts/setup chose the prebuilt one. Cargo

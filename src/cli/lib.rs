@@ -213,7 +213,7 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
     dancu_runtime::telemetry::abort_on_panic();
     let words: Vec<_> = std::env::args_os().collect();
     language::choose(&words);
-    let matches = help::read(command_for(&words).version(version), &words);
+    let matches = help::read(command_for(&words).version(version::text(version)), &words);
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => return help::print(error),
@@ -250,7 +250,7 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
     help::with_each_arg(command, &given)
 }
 
-fn run(cli: Cli, version: &str) -> Result<ExitCode, Failure> {
+fn run(cli: Cli, version: &'static str) -> Result<ExitCode, Failure> {
     let output = Output::new(cli.json);
     // Use one thread per CPU. Neither more threads nor a dedicated Raft thread increases throughput.
     let mut runtime = tokio::runtime::Builder::new_multi_thread();

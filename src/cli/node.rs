@@ -66,6 +66,9 @@ pub async fn serve(file: Option<PathBuf>) -> Result<ExitCode, Failure> {
     for variable in check::ignored_variables(&environment, &config) {
         tracing::warn!(variable, "this environment variable is not a setting, and has no effect");
     }
+    if !crate::version::IS_OPTIMIZED {
+        tracing::warn!("{}", crate::version::UNOPTIMIZED);
+    }
     let stopping = stop_signal();
     tokio::pin!(stopping);
     let name = config.name.clone();

@@ -1,4 +1,4 @@
-//! Injected bugs, which prove that the tests can fail. They are compiled only into unit tests and into builds with the feature
+//! Injected bugs, which prove that the tests can fail. They are compiled only into builds with debug assertions or the feature
 //! `seeded-defects`, never into a production node. The environment variable `DANCU_DEFECT` activates one of them.
 //! `scripts/defects` activates each bug in turn and runs the tests that must catch it. `docs/dev/evidence.md` names those tests.
 
@@ -149,16 +149,20 @@ impl Defect {
     }
 }
 
-/// Whether an injected bug is active, which it never is without the feature.
-#[cfg(not(feature = "test-util"))]
-#[inline]
-pub fn has(_: Defect) -> bool {
-    false
+/// Fails a test that depends on a test hook in a build without hooks, where it would prove nothing.
+pub fn require_hooks() {
+    if !cfg!(debug_assertions) {
+        panic!("this test needs debug assertions: use `--profile checked` instead of `--release`");
+    }
 }
 
 /// Whether an injected bug is active.
-#[cfg(feature = "test-util")]
+#[inline]
 pub fn has(defect: Defect) -> bool {
+    cfg!(any(debug_assertions, feature = "seeded-defects")) && is_named(defect)
+}
+
+fn is_named(defect: Defect) -> bool {
     static NAMED: std::sync::OnceLock<String> = std::sync::OnceLock::new();
     let named = NAMED.get_or_init(|| std::env::var("DANCU_DEFECT").unwrap_or_default());
     !named.is_empty() && *named == defect.name()

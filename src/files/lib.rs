@@ -3,7 +3,6 @@
 //! Creating, renaming or removing a file changes its directory, so syncing the file is not enough: the directory must be synced
 //! too. A failed sync is returned to the caller and never retried. This crate depends on no other dancu crate.
 
-#[cfg(any(test, feature = "test-util"))]
 pub mod testing;
 #[cfg(test)]
 mod tests;
@@ -141,8 +140,9 @@ pub fn create_directory(path: &Path, mode: u32) -> io::Result<()> {
 /// Disk failures, or if the directory is not readable.
 pub fn sync_directory(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()?;
-    #[cfg(any(test, feature = "test-util"))]
-    testing::record_sync(path);
+    if cfg!(any(test, debug_assertions)) {
+        testing::record_sync(path);
+    }
     Ok(())
 }
 

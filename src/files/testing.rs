@@ -15,7 +15,7 @@ thread_local! {
 }
 
 /// Runs `work`, and returns the paths below `root` that it created, replaced or removed without syncing their directory afterward.
-/// Sees only the syncs of the calling thread.
+/// Sees only the syncs of the calling thread, and only in a build with debug assertions.
 pub fn unsynced_by(root: &Path, work: impl FnOnce()) -> BTreeSet<PathBuf> {
     DURABLE.set(Some(tree(root)));
     work();

@@ -8,6 +8,7 @@ pub mod background;
 pub mod config;
 pub mod cork;
 pub mod diagnostics;
+pub mod hooks;
 pub mod http;
 pub mod id_token;
 pub mod load_shed;

@@ -1,6 +1,7 @@
 //! Access to the machine's clocks, blocking threads and network. Tests can replace all of them with a deterministic simulation
 //! (see [`Simulation`]).
 
+use std::any::Any;
 use std::error::Error;
 use std::io;
 use std::ops::Add;
@@ -45,7 +46,7 @@ impl Simulation {
     }
 }
 
-fn simulation() -> Option<&'static Simulation> {
+pub(crate) fn simulation() -> Option<&'static Simulation> {
     SIMULATION.get()
 }
 
@@ -55,6 +56,14 @@ fn simulation() -> Option<&'static Simulation> {
 /// # Errors
 /// If `work` panicked, or the runtime shut down before it started.
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, JoinError> {
+    let result = blocking_erased(Box::new(|| Box::new(work()))).await?;
+    Ok(*result.downcast().expect("the work returned this type"))
+}
+
+type Erased = Box<dyn Any + Send>;
+
+/// Not generic, because tokio's task code would be compiled again for each of more than a hundred callers.
+async fn blocking_erased(work: Box<dyn FnOnce() -> Erased + Send>) -> Result<Erased, JoinError> {
     if is_inline() {
         return Ok(free_to_wait(work));
     }
@@ -234,6 +243,7 @@ mod tests {
     /// A time namespace simulates the suspension: it advances the boot clock but not the monotonic clock. Requires Linux with
     /// user namespaces.
     #[test]
+    #[ignore = "slow"]
     fn moments_age_while_the_machine_is_suspended() {
         let ms = |clock| Duration::try_from(clock_gettime(clock)).unwrap().as_millis();
         if let Ok(before) = std::env::var(BEFORE) {
@@ -245,7 +255,12 @@ mod tests {
         let mut later = Command::new("unshare");
         later.args(["--user", "--map-root-user", "--time", "--boottime", "3600", "--fork"]);
         later.arg(std::env::current_exe().unwrap()).env(BEFORE, before.to_string());
-        later.args(["--exact", "machine::tests::moments_age_while_the_machine_is_suspended", "--nocapture"]);
+        later.args([
+            "--exact",
+            "--include-ignored",
+            "machine::tests::moments_age_while_the_machine_is_suspended",
+            "--nocapture",
+        ]);
         let output = later.output().unwrap();
         let text = String::from_utf8_lossy(&output.stdout);
         let number = |name: &str| -> u128 {

@@ -91,6 +91,11 @@ pub fn program() -> PathBuf {
     test.ancestors().nth(2).unwrap().join("dancu")
 }
 
+/// Whether [`program`] is optimized, judging by the directory of its Cargo profile.
+pub fn is_optimized() -> bool {
+    !program().ends_with("debug/dancu")
+}
+
 /// The client certificates.
 pub fn shown() -> Certificates {
     certified().expect("there is a cluster").issuer.certificates.clone()

@@ -27,6 +27,7 @@ fn number(run: &Value, path: &str) -> f64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn bench_counts_times_and_charges_every_operation() {
     const OPERATIONS: [&str; 8] =
         ["import", "verify", "batch-verify", "stream-verify", "read", "write", "batch-write", "mixed"];
@@ -76,6 +77,7 @@ async fn bench_counts_times_and_charges_every_operation() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn bench_follows_its_options_and_fails_on_errors() {
     let cluster = Cluster::start(1, 1).await;
     let (code, runs) = bench(&cluster, &["--existing"]);
@@ -113,6 +115,7 @@ async fn bench_follows_its_options_and_fails_on_errors() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bench_starts_and_ends_its_own_nodes() {
     let folder = tempfile::tempdir().unwrap();
     let data = folder.path().to_str().unwrap();

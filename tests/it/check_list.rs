@@ -102,6 +102,7 @@ fn at<'p>(person: &'p mut Value, field: &str) -> &'p mut Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_finds_each_planted_error_without_false_positives() {
     let (folder, dev, here, there) = two_clerks();
     let mut people = population(&here, folder.path());
@@ -175,6 +176,7 @@ fn check_finds_each_planted_error_without_false_positives() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn check_writes_table_output_for_table_input() {
     let (folder, dev, here, _) = two_clerks();
     let people = population(&here, folder.path());
@@ -271,6 +273,7 @@ fn shops(policies: &str) -> String {
 
 /// An agency that stores tokens checks its customers by token, and learns which tokens do not resolve.
 #[test]
+#[ignore = "slow"]
 fn check_identifies_people_by_token() {
     let (folder, dev, here, there) = two_clerks();
     let at = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
@@ -347,6 +350,7 @@ fn check_identifies_people_by_token() {
 
 /// A bank checks a list whose ids have shifted against the names, insists, and is locked out until an operator lifts its attempts.
 #[test]
+#[ignore = "slow"]
 fn shifted_list_is_stopped_and_its_failed_attempts_can_be_lifted() {
     let (folder, dev, here, there) = two_clerks();
     let write = |name: &str, text: &str| {

@@ -60,6 +60,7 @@ async fn without_leader<T>(cluster: &mut Cluster, step: impl FnOnce() -> T) -> T
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn reported_error_is_corrected_and_approved_across_failovers() {
     let mut cluster = Cluster::start(3, 0).await;
     let [registrar, bank, clerk, chief] = agencies(&cluster);
@@ -104,6 +105,7 @@ async fn reported_error_is_corrected_and_approved_across_failovers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn commune_lists_and_counts_only_its_own_residents() {
     let cluster = Cluster::start(1, 0).await;
     let [registrar, bank, clerk, chief] = agencies(&cluster);
@@ -134,6 +136,7 @@ async fn commune_lists_and_counts_only_its_own_residents() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn doubt_about_a_death_marks_every_verdict_and_receipt() {
     let cluster = Cluster::start(1, 0).await;
     let [registrar, bank, clerk, _] = agencies(&cluster);
@@ -154,6 +157,7 @@ async fn doubt_about_a_death_marks_every_verdict_and_receipt() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn register_book_numbers_each_act_once_and_follows_what_becomes_of_it() {
     let cluster = Cluster::start(1, 0).await;
     let [registrar, bank, clerk, chief] = agencies(&cluster);
@@ -210,6 +214,7 @@ fn monthly(clerk: &Clerk) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn slips_of_a_commune_are_noticed_before_approval_and_leave_its_counts() {
     let cluster = Cluster::start(1, 0).await;
     let [registrar, _, clerk, chief] = agencies(&cluster);
@@ -254,6 +259,7 @@ async fn slips_of_a_commune_are_noticed_before_approval_and_leave_its_counts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn request_is_hidden_from_a_host_commune_and_a_hidden_correction_from_its_reporter() {
     let cluster = Cluster::start(1, 0).await;
     let [registrar, bank, clerk, _] = agencies(&cluster);

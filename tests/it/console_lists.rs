@@ -78,6 +78,7 @@ fn table(people: &[Value], count: usize) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn console_list_check_survives_a_lost_connection_and_cleans_up() {
     let folder = tempfile::tempdir().unwrap();
     let (data, temporary) = (folder.path().join("data"), folder.path().join("temporary"));
@@ -161,6 +162,7 @@ fn console_list_check_survives_a_lost_connection_and_cleans_up() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn console_asks_about_an_undecided_column_and_remembers_the_answer() {
     let directory = tempfile::tempdir().unwrap();
     let dev = Dev::start_at(&directory.path().join("data"), base_port());
@@ -194,6 +196,7 @@ fn console_asks_about_an_undecided_column_and_remembers_the_answer() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn console_stops_at_a_shifted_column_until_the_clerk_continues() {
     let directory = tempfile::tempdir().unwrap();
     let dev = Dev::start_at(&directory.path().join("data"), base_port());

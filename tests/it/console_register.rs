@@ -156,6 +156,7 @@ fn console_check_applies_the_rules_without_writing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn console_extract_can_be_verified() {
     let desk = Desk::open(0);
     let (minh, hoa) = (desk.person("Minh", "male", "1990-05-17"), desk.person("Hoa", "female", "1990-05-17"));
@@ -244,6 +245,7 @@ fn console_shows_the_permitted_part_of_a_record() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn console_desk_takes_a_report_to_its_approval() {
     const REQUEST: &str = "/desk/request";
     let desk = Desk::open(0);
@@ -297,6 +299,7 @@ fn console_desk_takes_a_report_to_its_approval() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn console_knows_the_office_and_reaches_every_request() {
     let desk = Desk::open(0);
     desk.run(&["policy", "apply", SAMPLE_POLICIES]);

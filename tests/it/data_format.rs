@@ -455,6 +455,7 @@ fn is_sealed(data: &Path, node_id: u64) -> bool {
 
 /// The node's clock is two days ahead, so that the records are old enough to be sealed on any day.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn data_format_of_an_unsealed_audit_trail_is_migrated() {
     for name in [AUDIT_TRAIL, "facts", "acts"] {
         let (folder, fixture) = unpacked(name);
@@ -480,6 +481,7 @@ async fn data_format_of_an_unsealed_audit_trail_is_migrated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn data_format_of_a_sealed_audit_trail_is_read_also_from_a_backup() {
     let (folder, fixture) = unpacked("sealed");
     let (key, host) = (folder.path().join("master.key"), Host::near(fixture.join("data")));

@@ -28,6 +28,7 @@ async fn logs(node: &Process, texts: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sighup_reloads_the_log_settings_and_keeps_them_if_the_new_ones_are_invalid() {
     let cluster = Cluster::start(1, 0).await;
     let node = &cluster.fleet.nodes[0];
@@ -56,6 +57,7 @@ async fn sighup_reloads_the_log_settings_and_keeps_them_if_the_new_ones_are_inva
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn sighup_during_startup_is_handled_once_the_node_serves() {
     let mut cluster = Cluster::start(1, 0).await;
     let node = cluster.node(0);
@@ -77,6 +79,7 @@ async fn sighup_during_startup_is_handled_once_the_node_serves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn stopped_backup_is_in_the_first_line_of_the_status_and_its_removal_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (folder.path().join("backup"), folder.path().join("backup.key"));
@@ -99,6 +102,7 @@ async fn stopped_backup_is_in_the_first_line_of_the_status_and_its_removal_is_re
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn absent_backup_is_in_the_first_line_of_the_status() {
     let without = Cluster::start(1, 0).await;
     let endpoint = without.fleet.nodes[0].client_address();

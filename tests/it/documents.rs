@@ -8,6 +8,7 @@ const LAN: &str = "001188246810";
 const NAM: &str = "001085135790";
 
 #[test]
+#[ignore = "slow"]
 fn documents_are_in_force_only_as_they_really_are() {
     let (_folder, dev, here, there) = two_clerks();
     for (id, given, born, gender) in

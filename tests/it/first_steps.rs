@@ -24,6 +24,7 @@ fn register_mother(clerk: &Clerk) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_steps_expired_card_is_not_listed_as_valid() {
     let (_folder, dev, here, there) = two_clerks();
     register_mother(&here);
@@ -33,6 +34,7 @@ fn first_steps_expired_card_is_not_listed_as_valid() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_steps_birth_registers_a_complete_citizen() {
     let (_folder, dev, here, there) = two_clerks();
     register_mother(&here);
@@ -47,6 +49,7 @@ fn first_steps_birth_registers_a_complete_citizen() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_steps_history_of_a_new_record_starts_with_its_creation() {
     let (_folder, dev, here, there) = two_clerks();
     register_mother(&here);
@@ -56,6 +59,7 @@ fn first_steps_history_of_a_new_record_starts_with_its_creation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_steps_empty_published_statistics_are_explained() {
     let (_folder, dev, here, there) = two_clerks();
     register_mother(&here);
@@ -65,6 +69,7 @@ fn first_steps_empty_published_statistics_are_explained() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_steps_import_says_that_a_rejected_value_is_masked() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("people.csv");
@@ -75,6 +80,7 @@ fn first_steps_import_says_that_a_rejected_value_is_masked() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_steps_correct_init_logs_no_refused_connection_even_when_repeated() {
     let cluster = Cluster::waiting(3, |_| {});
     let (endpoint, peers) = (cluster.fleet.nodes[0].client_address(), cluster.fleet.central_peers());

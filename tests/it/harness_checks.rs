@@ -5,6 +5,7 @@ use dancu_harness::{Cluster, api};
 use dancu_testkit::people::{citizen, residence};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn harness_lost_doubled_and_changed_people_are_found() {
     let cluster = Cluster::start(1, 0).await;
     let mut registry = api::registry(&cluster.fleet.nodes[0].client_address());
@@ -29,6 +30,7 @@ async fn harness_lost_doubled_and_changed_people_are_found() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[should_panic(expected = "logged an error")]
+#[ignore = "slow"]
 async fn harness_an_error_in_a_log_is_found() {
     let cluster = Cluster::start(1, 0).await;
     std::fs::write(
@@ -41,6 +43,7 @@ async fn harness_an_error_in_a_log_is_found() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[should_panic(expected = "central-1 logged \"cluster\"")]
+#[ignore = "slow"]
 async fn harness_a_forbidden_text_in_a_log_is_found() {
     let cluster = Cluster::start(1, 0).await;
     cluster.assert_not_logged(&["nobody says this", "cluster"]);

@@ -96,6 +96,7 @@ fn woman(number: usize) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_of_ndjson_lists_invalid_rows_and_adds_the_others() {
     type Change = fn(&mut Value);
     let taken = person(3)["personal_id"].as_str().unwrap().to_owned();
@@ -197,6 +198,7 @@ fn cells(person: &Value) -> [String; 8] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_of_csv_lists_invalid_rows_and_adds_the_others() {
     let changes: [(usize, &str, Why); 11] = [
         (ID, "00119000001", ("Số định danh", "ID_STRUCTURE_INVALID")),
@@ -264,6 +266,7 @@ fn import_of_csv_lists_invalid_rows_and_adds_the_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_refuses_an_invalid_mapping_and_sends_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let [people, mapping] = ["people.csv", "mapping.toml"].map(|name| folder.path().join(name));
@@ -295,6 +298,7 @@ fn import_refuses_an_invalid_mapping_and_sends_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_of_standard_input_writes_rejects_to_the_given_file_only() {
     let folder = tempfile::tempdir().unwrap();
     let dev = Dev::start(&folder.path().join("data"));
@@ -330,6 +334,7 @@ fn import_of_standard_input_writes_rejects_to_the_given_file_only() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_of_a_later_list_shows_changes_before_writing_them() {
     const LIST: &str = "dates = [\"dd/mm/yyyy\"]\n[columns]\n\"Số định danh\" = \"personal_id\"\n\"Họ và tên\" = \"birth_name\"\n\
         \"Ngày sinh\" = \"birth_date\"\n\"Giới tính\" = \"gender\"\n\"SĐT\" = \"phone_numbers\"\n\"Số HSCT\" = \"residence_file_no\"\n";

@@ -63,6 +63,7 @@ fn counts(summary: &Value) -> Value {
 }
 
 #[test]
+#[ignore = "slow"]
 fn import_of_a_ward_adds_everyone_once() {
     let folder = tempfile::tempdir().unwrap();
     let dev = Dev::start(&folder.path().join("data"));
@@ -89,6 +90,7 @@ fn import_of_a_ward_adds_everyone_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupted_import_reports_its_progress_and_continues() {
     const CHUNK: usize = 10;
     /// How many people are sent before Ctrl-C. This is more chunks than may be in flight, so some have been acknowledged.

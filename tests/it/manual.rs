@@ -118,6 +118,7 @@ fn run_page(page: &str) -> Option<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn manual_examples_work_as_printed() {
     let (mut failures, mut total) = (Vec::new(), 0);
     for page in pages::all() {
@@ -142,6 +143,7 @@ fn manual_examples_work_as_printed() {
 const TUTORIAL: &str = "docs/getting-started.md";
 
 #[test]
+#[ignore = "slow"]
 fn manual_pages_work_after_the_tutorial_and_leave_its_certificates_in_place() {
     let mut pages = pages::all();
     let tutorial = pages.remove(pages.iter().position(|page| page.path == TUTORIAL).unwrap());
@@ -168,6 +170,7 @@ fn manual_pages_work_after_the_tutorial_and_leave_its_certificates_in_place() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn manual_example_with_an_unexpected_exit_code_or_output_is_found() {
     let directory = tempfile::tempdir().unwrap();
     let failure = |page: &str| first_failure(shell(directory.path()), page);

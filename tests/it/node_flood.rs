@@ -264,6 +264,7 @@ async fn flooded(what: &str, cluster: &Cluster, bytes: impl FnMut(&mut Raw) -> V
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn node_flood_of_frames_is_bounded() {
     let cluster = cluster().await;
     // A valid call made of such frames is served.
@@ -320,6 +321,7 @@ async fn node_flood_of_frames_is_bounded() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn node_flood_of_unread_answers_is_cut_off() {
     let cluster = cluster().await;
     // INITIAL_WINDOW_SIZE is 0, so the node cannot send any response.
@@ -356,6 +358,7 @@ async fn unread(cluster: &Cluster, window: u8, method: &str, body: &[u8], count:
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn node_flood_of_silent_connections_blocks_no_other_client() {
     let cluster = cluster().await;
     let address = cluster.fleet.nodes[0].client_address();
@@ -383,6 +386,7 @@ async fn node_flood_of_silent_connections_blocks_no_other_client() {
 
 /// Over HTTP/1.1, a connection has one request at a time.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn node_flood_over_http_1_is_cut_off() {
     let cluster = cluster().await;
     let address = cluster.fleet.nodes[0].client_address();

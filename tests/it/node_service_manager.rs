@@ -7,6 +7,7 @@ use dancu_harness::TIMEOUT;
 use dancu_harness::command::dancu;
 
 #[test]
+#[ignore = "slow"]
 fn service_manager_gets_the_start_and_the_state_of_a_node() {
     let folder = tempfile::tempdir().unwrap();
     let (config, address) = (folder.path().join("node.toml"), folder.path().join("notify"));

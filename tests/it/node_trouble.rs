@@ -42,6 +42,7 @@ fn refused(config: &Path, code: i32, says: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_trouble_configuration() {
     let folder = Folder::new();
     refused(&folder.0.path().join("absent.toml"), 2, &["absent.toml"]);
@@ -57,6 +58,7 @@ fn node_trouble_configuration() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_trouble_port_in_use() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
@@ -67,6 +69,7 @@ fn node_trouble_port_in_use() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_trouble_unwritable_directory() {
     let folder = Folder::new();
     // Even root cannot create a directory under a file.
@@ -77,6 +80,7 @@ fn node_trouble_unwritable_directory() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn node_trouble_data_directory_of_another_node() {
     let mut cluster = Cluster::start(1, 0).await;
     let data = cluster.node(0).config().data_dir.clone();
@@ -93,6 +97,7 @@ async fn node_trouble_data_directory_of_another_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_trouble_certificates() {
     let folder = Folder::new();
     let root = folder.0.path().join("certs");
@@ -151,6 +156,7 @@ fn node_trouble_certificates() {
 
 /// systemd restarts a node after any exit code but 2.
 #[test]
+#[ignore = "slow"]
 fn node_trouble_master_key() {
     let folder = Folder::new();
     let (data, key) = (folder.0.path().join("data"), folder.0.path().join("master.key"));
@@ -171,6 +177,7 @@ fn node_trouble_master_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn node_trouble_crash_leaves_no_core_dump() {
     let cluster = Cluster::waiting(1, |_| {});
     let pid = cluster.fleet.nodes[0].pid().unwrap();

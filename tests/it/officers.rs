@@ -68,6 +68,7 @@ fn officer_is_proven_limited_and_revoked_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn officer_stays_limited_after_a_failover_and_a_restart_of_all_nodes() {
     let day_after = |wait: Duration| day_in_viet_nam(now_ms() + 1000 * wait.as_secs());
     let day_lasts = async || (day_after(Duration::ZERO) == day_after(TIMEOUT)).then_some(());

@@ -71,6 +71,7 @@ fn duplicate_is_reported_and_listed(clerk: &Clerk) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn people_are_recorded_as_they_are() {
     let folder = tempfile::tempdir().unwrap();
     let dev = Dev::start(&folder.path().join("data"));

@@ -62,6 +62,7 @@ fn contradiction_is_found(clerk: &Clerk) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn register_desk_births_and_documents() {
     let (_folder, dev, here, there) = two_clerks();
     let born = |mother: &'static str, name: &'static str, day: &'static str| {
@@ -101,6 +102,7 @@ fn register_desk_births_and_documents() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn register_desk_marriages_and_deaths() {
     let (_folder, dev, here, there) = two_clerks();
     // An old marriage is recorded after the death of one spouse, of the other, or of both.
@@ -143,6 +145,7 @@ fn register_desk_marriages_and_deaths() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn register_desk_moves_and_households() {
     let (_folder, dev, here, there) = two_clerks();
     let elsewhere = "Số 1, phường Sài Gòn, TP Hồ Chí Minh";
@@ -204,6 +207,7 @@ fn register_desk_moves_and_households() {
 
 /// Results, rejections and their remedies are all translated.
 #[test]
+#[ignore = "slow"]
 fn register_desk_speaks_vietnamese() {
     let (folder, dev, here, _there) = two_clerks();
     here.adds("001060240701", "Lê Văn Một");

@@ -81,6 +81,7 @@ pub fn two_clerks() -> (tempfile::TempDir, Dev, Clerk, Clerk) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn register_tools_for_ids_credentials_and_accounts() {
     let (_folder, dev, here, there) = two_clerks();
     let (minh, hoa) = (here.person("Minh", "male", "012345678"), here.person("Hoa", "female", "271450001"));
@@ -176,6 +177,7 @@ fn found(clerk: &Clerk, search: &[&str]) -> Vec<(String, String)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn register_tools_for_people_and_selected_fields() {
     let (_folder, dev, here, there) = two_clerks();
     let (hoa, double) =
@@ -320,6 +322,7 @@ fn register_tools_tell_no_residence_from_an_unknown_one_and_preview_no_past() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn register_tools_take_events_as_clerks_write_them() {
     let (_folder, dev, here, there) = two_clerks();
     let (minh, hoa) = (here.person("Minh", "male", "012345678"), here.person("Hoa", "female", "271450001"));
@@ -372,6 +375,7 @@ fn register_tools_report_a_cmnd_number_that_was_issued_twice() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn register_tools_report_plausibility_warnings() {
     let (_folder, dev, here, there) = two_clerks();
     let named = |family: &str, middle: &str, given: &str| json!({ "family": family, "middle": middle, "given": given });

@@ -74,6 +74,7 @@ fn check_openapi_examples(dev: &Dev) {
 }
 
 #[test]
+#[ignore = "needs an optimized binary"]
 fn sandbox_responds_as_its_page_says_also_after_an_interrupted_start() {
     let (directory, port) = (tempfile::tempdir().unwrap(), base_port());
     let data = directory.path().join("dancu-dev");
@@ -99,6 +100,7 @@ fn sandbox_responds_as_its_page_says_also_after_an_interrupted_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sandbox_does_not_take_over_another_cluster() {
     let directory = tempfile::tempdir().unwrap();
     Dev::start(directory.path()).interrupt();

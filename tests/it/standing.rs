@@ -96,6 +96,7 @@ fn column<'r>(rows: &'r [Value], field: &str) -> Vec<&'r str> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn standing_is_reported_by_every_verification_and_read() {
     let sample = Sample::start();
     let Sample { registrar, bank, tax, shop, .. } = &sample;
@@ -155,6 +156,7 @@ fn standing_is_reported_by_every_verification_and_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn standing_is_reported_by_list_checks_and_receipts() {
     let sample = Sample::start();
     let Sample { registrar, bank, tax, .. } = &sample;

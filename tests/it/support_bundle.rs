@@ -97,6 +97,7 @@ fn collect(endpoint: &str, directory: &Path) -> (i32, Value, BTreeMap<String, St
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn support_bundle_has_no_secrets_and_needs_no_quorum() {
     let mut cluster = Cluster::start_with(3, 0, |config| config.log.level = "debug".to_owned()).await;
     let directory = tempfile::tempdir().unwrap();

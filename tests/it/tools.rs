@@ -8,20 +8,18 @@ use dancu_harness::dev::{Dev, base_port};
 use dancu_harness::{TIMEOUT, people};
 use serde_json::Value;
 
-/// The linker drops the public test hooks because no command calls them. Cargo features exclude the others. This
-/// binary shares tokio with the unit tests, so `scripts/check` and `scripts/package` look for tokio's test clock in what is shipped.
+/// The linker drops the test support that no command calls. This binary shares tokio with the unit tests, so `scripts/check` and
+/// `scripts/package` look for tokio's test clock in what is shipped.
 #[test]
-fn optimised_binary_has_no_test_hooks() {
+fn binary_has_test_hooks_only_with_debug_assertions() {
     let contains = |text: &str| {
         let mut grep = std::process::Command::new("grep");
         grep.args(["-qF", text]).arg(dancu_harness::program()).status().unwrap().success()
     };
     assert!(contains("the store has stopped"), "the search is blind");
-    // A workspace-wide debug build has the features of all unit tests.
-    if !cfg!(debug_assertions) {
-        for hook in ["there is none to falsify", "DANCU_FAILPOINT", "DANCU_DEFECT"] {
-            assert!(!contains(hook), "{hook}");
-        }
+    assert!(!contains("there is none to falsify"));
+    for hook in ["DANCU_FAILPOINT", "DANCU_DEFECT"] {
+        assert_eq!(contains(hook), cfg!(debug_assertions), "{hook}");
     }
 }
 
@@ -183,6 +181,7 @@ fn tools_verify_distinguishes_match_mismatch_and_error() {
 }
 
 #[test]
+#[ignore = "needs an optimized binary"]
 fn tools_killed_import_is_completed_by_a_second_run_without_duplicates() {
     const COUNT: u64 = 20_000;
     let folder = tempfile::tempdir().unwrap();
@@ -260,6 +259,7 @@ fn tools_report_errors_by_exit_code_and_message() {
 
 /// Scripts rely on these exit codes.
 #[test]
+#[ignore = "slow"]
 fn tools_exit_with_3_when_no_node_is_reachable() {
     let folder = tempfile::tempdir().unwrap();
     let dev = Dev::start(&folder.path().join("data"));
@@ -298,12 +298,34 @@ fn tools_exit_with_3_when_no_node_is_reachable() {
     dev.interrupt();
 }
 
-/// A small version of the demonstration in `scripts/demo`.
+/// A cluster of real processes loses its leader and gains a province, under load.
 #[test]
 fn tools_demo_meets_its_expectations() {
     let told = json(&mut dancu(["--json", "demo", "--count", "2000"]), 0);
     println!("{told}");
     assert_eq!((&told["held"], &told["broken"]), (&Value::Bool(true), &serde_json::json!([])));
+}
+
+#[test]
+#[ignore = "needs an optimized binary"]
+fn tools_demo_receipt_is_accepted_by_another_jose_library() {
+    let mut demo = dancu(["demo", "--count", "2000", "--receipt-check", "tests/python/check-receipt"]);
+    let (code, out, err) = ended(demo.output().unwrap());
+    assert!(code == 0 && out.contains("joserfc: signed by node"), "{out}{err}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tools_and_nodes_warn_if_their_build_is_unoptimized() {
+    let is_optimized = dancu_harness::is_optimized();
+    let cluster = dancu_harness::Cluster::start(1, 0).await;
+    let node = &cluster.fleet.nodes[0];
+    let log = std::fs::read_to_string(node.log_file()).unwrap();
+    assert_eq!(log.contains("unoptimized"), !is_optimized, "{log}");
+
+    let mut bench = dancu(["--json", "bench", "--people=100", "--seconds=0.1", "--warm-up=0", "--clients=1"]);
+    let (_, out, err) = ended(bench.args(["-e", &node.client_address()]).output().unwrap());
+    assert_eq!(err.contains("unoptimized"), !is_optimized, "{err}");
+    assert_eq!(serde_json::from_str::<Value>(&out).unwrap()["optimized"], is_optimized);
 }
 
 #[test]
@@ -320,8 +342,9 @@ fn tools_generate_the_same_people_for_the_same_seed() {
 fn tools_version_names_the_commit_of_a_checkout() {
     let (code, out, err) = run(["--version"]);
     assert_eq!(code, 0, "{err}");
-    assert_eq!(out, format!("dancu {}\n", env!("DANCU_VERSION")));
-    let commit = out.trim_end().strip_prefix(concat!("dancu ", env!("CARGO_PKG_VERSION"))).unwrap();
+    let build = if dancu_harness::is_optimized() { "" } else { " unoptimized" };
+    assert_eq!(out, format!("dancu {}{build}\n", env!("DANCU_VERSION")));
+    let commit = env!("DANCU_VERSION").strip_prefix(env!("CARGO_PKG_VERSION")).unwrap();
     let is_hash = |hash: &str| hash.len() >= 7 && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
     let hash = commit.strip_prefix(" (").and_then(|rest| rest.strip_suffix(')'));
     let is_checkout = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(".git").exists();

@@ -49,6 +49,7 @@ fn program(variable: &str) -> PathBuf {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn upgrade_under_load_fails_no_call() {
     let seed = seed();
     let (old, new) = (program("DANCU_OLD_PROGRAM"), program("DANCU_NEW_PROGRAM"));

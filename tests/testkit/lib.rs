@@ -9,11 +9,7 @@
 //! | `check` | The linearizability checkers |
 //! | `image` | Copies of a data directory as a crash would leave it |
 //! | `workbooks` | Spreadsheets to import |
-//!
-//! These modules need the Cargo feature `network`:
-//!
-//! | Module | Contents |
-//! |---|---|
+//! | `simulated` | The network, disk delays and random numbers of the simulation |
 //! | `workload` | Clients that record their calls for the linearizability checkers |
 //! | `requests` | Builders for API requests |
 //! | `raw` | gRPC calls with raw bytes as messages |
@@ -27,18 +23,13 @@ pub mod check;
 pub mod events;
 pub mod fixtures;
 pub mod image;
-#[cfg(feature = "network")]
 pub mod liveness;
 pub mod people;
-#[cfg(feature = "network")]
 pub mod raw;
-#[cfg(feature = "network")]
 pub mod requests;
-#[cfg(feature = "network")]
 pub mod s3;
 pub mod seeds;
-#[cfg(feature = "network")]
+pub mod simulated;
 pub mod waiting;
 pub mod workbooks;
-#[cfg(feature = "network")]
 pub mod workload;

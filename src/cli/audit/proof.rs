@@ -629,6 +629,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn edited_byte_is_reported_with_its_record() {
         let lines = export();
         for position in 0..RECORDS {

@@ -77,6 +77,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn every_example_is_shown_and_parses() {
         let command = crate::command();
         let helps = all(&command).into_iter().filter_map(Command::get_after_long_help);

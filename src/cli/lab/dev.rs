@@ -306,7 +306,7 @@ mod tests {
         let configs =
             (0..).zip(NODES).map(|(i, node)| config(&data, &issuer, BASE_PORT + i, node).unwrap()).collect();
         let sample = Some(sample::Agencies::issue(&issuer).unwrap());
-        let printed = Dev { configs, issuer, data: &data, sample }.welcome(2.2);
+        let printed = Dev { configs, issuer, data: &data, sample }.welcome(18.0);
         let printed = printed.replace(&folder.path().display().to_string(), "/opt/dancu");
         let root = std::env::var("CARGO_MANIFEST_DIR").unwrap() + "/../..";
         let readme = std::fs::read_to_string(Path::new(&root).join("README.md")).unwrap();

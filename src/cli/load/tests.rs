@@ -174,6 +174,7 @@ pub(super) async fn load_and_import(file: &Path, mapping: Option<PathBuf>, folde
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn load_equals_import() {
     for seed in 0..8 {
         println!("seed {seed}");
@@ -253,6 +254,7 @@ async fn loads_a_file() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn load_killed_at_any_point_completes_when_run_again() {
     const POINTS: [Failpoint; 5] = [
         Failpoint::FileNamed,

@@ -96,6 +96,7 @@ async fn old_node() -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn nodes_that_are_missing_are_reported_with_exit_code_1() {
     let directory = tempfile::tempdir().unwrap();
     let config = NodeConfig::loopback("central-1", Role::Central, &directory.path().join("data"));

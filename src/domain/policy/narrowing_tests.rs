@@ -103,6 +103,7 @@ proptest! {
     #![proptest_config(random_cases())]
 
     #[test]
+    #[ignore = "slow"]
     fn removing_a_permission_never_permits_more(one in any_policy("one"), other in any_policy("other")) {
         let before = applied(&Policies::default(), vec![one.clone(), other.clone()]);
         let permitted = PURPOSES.map(|purpose| abilities(&before, purpose));

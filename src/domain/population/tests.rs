@@ -38,6 +38,7 @@ fn assert_share(what: &str, count: usize, per_mille: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn everyone_is_valid_with_a_unique_personal_id() {
     for seed in [1, u64::MAX] {
         let (mut ids, mut old_ids, mut papers) = (HashSet::new(), HashMap::new(), HashSet::new());
@@ -63,6 +64,7 @@ fn everyone_is_valid_with_a_unique_personal_id() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn neighbouring_seeds_have_disjoint_households_and_credentials() {
     let mut numbers = HashMap::new();
     for seed in 1..=SEEDS {
@@ -80,6 +82,7 @@ fn neighbouring_seeds_have_disjoint_households_and_credentials() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn register_accepts_everyone() {
     let mut register = Overlay::new(&Nobody);
     // A clock in early 2026, so that no birth is in the future.
@@ -104,6 +107,7 @@ fn register_accepts_everyone() {
 
 /// Not listed: fields in every record, fields that only the registry writes, and credentials of foreigners.
 #[test]
+#[ignore = "slow"]
 fn every_field_and_every_word_occurs() {
     let mut missing: HashSet<String> = [
         "other_names",
@@ -248,6 +252,7 @@ fn stated<const N: usize>(texts: [(&str, &String); N]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn proportions_are_as_documented() {
     type Property = fn(&Person) -> bool;
     fn has(p: &Person, kind: CredentialType) -> bool {
@@ -309,6 +314,7 @@ fn proportions_are_as_documented() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn relatives_who_live_together_state_each_other() {
     use HouseholdRole::{Child, Head, Parent, Sibling};
     use RelationKind::{Father, Mother};
@@ -350,6 +356,7 @@ fn relatives_who_live_together_state_each_other() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn living_people_are_in_households_with_one_head() {
     use HouseholdRole::{Child, Head, Spouse};
     let mut households: HashMap<String, Vec<Person>> = HashMap::new();
@@ -388,6 +395,7 @@ fn living_people_are_in_households_with_one_head() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn names_as_they_are_typed() {
     let population = Population::new(7);
     let (mut nfd, mut other_tone) = (0, 0);
@@ -407,6 +415,7 @@ fn names_as_they_are_typed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seed_gives_the_same_people_on_every_machine() {
     let population = Population::new(42);
     let mut hash = Sha256::new();

@@ -49,7 +49,6 @@
 pub mod answers;
 mod columns;
 mod existing;
-#[cfg(any(test, feature = "fuzzing"))]
 pub mod fuzz;
 mod infer_mapping;
 mod layout;

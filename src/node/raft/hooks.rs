@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 
 use dancu_proto::store::{LogId, Vote};
-pub use dancu_store::testing::simulated::{Stage, delay};
+pub use dancu_testkit::simulated::{Stage, delay};
 use openraft::raft::AppendEntriesRequest;
 use tokio::sync::watch;
 

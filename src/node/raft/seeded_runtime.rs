@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use dancu_store::testing::simulated::Random;
+use dancu_testkit::simulated::Random;
 use openraft_rt::{AsyncRuntime, OptionalSend};
 use openraft_rt_tokio::TokioRuntime;
 

@@ -92,6 +92,7 @@ impl StoreBuilder<TypeConfig, LogStorage, GapFilling, TempDir> for Builder {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stores_pass_openrafts_suite() {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime

@@ -21,7 +21,7 @@ use crate::raft::Node;
 use crate::service;
 use dancu_store::storage::data_dir::DataDir;
 use dancu_store::storage::state::{StateOptions, StateStore, Wrong, falsify};
-use dancu_store::testing::simulated;
+use dancu_testkit::simulated;
 
 const CLIENT_PORT: u16 = 7000;
 pub const PEER_PORT: u16 = 7001;

@@ -17,7 +17,7 @@ use turmoil::Sim;
 
 use super::cluster::Cluster;
 use super::{TICK, TIMEOUT, operator};
-use dancu_store::testing::simulated;
+use dancu_testkit::simulated;
 
 /// Runs the simulation until `done`; returns the simulated time that it took.
 fn until(

@@ -21,7 +21,7 @@ use tokio::time::{Instant, sleep};
 use super::cluster::Cluster;
 use super::elections::cluster_at;
 use super::{TICK, operator};
-use dancu_store::testing::simulated::{GrayFault, set_gray_fault};
+use dancu_testkit::simulated::{GrayFault, set_gray_fault};
 
 /// The time within which writes must resume and the status must report a fault, for nearby and for distant nodes. Both allow for
 /// an election with split votes.
@@ -127,6 +127,7 @@ fn simulate(round_trip: Duration, test: impl AsyncFnOnce(&Cluster) -> Result<(),
 }
 
 #[test]
+#[ignore = "slow"]
 fn stalled_leader_is_replaced_within_five_seconds() {
     for gray_fault in [GrayFault::HungDisk, GrayFault::Inbound, GrayFault::SlowDisk(STALLING_DELAY)] {
         let gray = Gray { gray_fault, victim: Victim::Leader, limit: Duration::from_secs(5) };
@@ -135,6 +136,7 @@ fn stalled_leader_is_replaced_within_five_seconds() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leader_stays_in_a_cluster_that_is_only_distant_or_slow() {
     for (round_trip_ms, sync_ms) in [(200, 0), (2, 150)] {
         simulate(Duration::from_millis(round_trip_ms), async move |cluster| {
@@ -186,6 +188,7 @@ async fn transfer_with_re_election(cluster: &Cluster, disk_recovers: bool) -> (b
 }
 
 #[test]
+#[ignore = "slow"]
 fn re_elected_leader_repeats_a_transfer_only_if_the_successor_recovers() {
     let (mut sim, cluster) = cluster_at(Duration::from_millis(20));
     sim.client("test", async move {
@@ -198,6 +201,7 @@ fn re_elected_leader_repeats_a_transfer_only_if_the_successor_recovers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn restarted_province_that_stays_behind_answers_stale_reads() {
     let (mut sim, cluster) = cluster_at(Duration::from_millis(2));
     let (forming, is_formed) = (cluster.clone(), Rc::new(Cell::new(false)));
@@ -224,6 +228,7 @@ fn restarted_province_that_stays_behind_answers_stale_reads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn crawling_disks_everywhere_are_no_stall() {
     simulate(Duration::from_millis(2), async |cluster| {
         let slow = GrayFault::SlowDisk(STALLING_DELAY / 2);

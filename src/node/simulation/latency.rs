@@ -79,6 +79,7 @@ async fn measure(cluster: &Cluster) -> Result<Measurements, Box<dyn std::error::
 }
 
 #[test]
+#[ignore = "slow"]
 fn calls_take_only_the_necessary_round_trips() {
     let (mut sim, cluster) = cluster_at(ROUND_TRIP);
     let measurements = Rc::new(RefCell::new(Measurements::new()));

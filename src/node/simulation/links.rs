@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use dancu_store::testing::simulated::{Effect, LinkFault, set_link_faults};
+use dancu_testkit::simulated::{Effect, LinkFault, set_link_faults};
 
 /// Long enough for both ends of a connection to notice a reset.
 const RESET: Duration = Duration::from_millis(4);

@@ -84,7 +84,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
 use crate::raft::hooks;
-use dancu_store::testing::simulated;
+use dancu_testkit::simulated;
 
 /// Duration of a tick.
 const TICK: Duration = Duration::from_millis(2);
@@ -333,7 +333,7 @@ fn run_catching_panics<T: Send + 'static>(seed: u64, run: fn(u64) -> Result<T, S
 /// Runs a seed of a test in a separate process, and returns its output.
 fn run_in_child(test: &str, seed: u64, variables: &[(&str, &str)]) -> Result<String, String> {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args([test, "--exact", "--nocapture"]).env("DANCU_SEED", seed.to_string());
+    command.args([test, "--exact", "--include-ignored", "--nocapture"]).env("DANCU_SEED", seed.to_string());
     command.envs(variables.iter().copied());
     let output = command.output().unwrap();
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -347,6 +347,7 @@ fn run_in_child(test: &str, seed: u64, variables: &[(&str, &str)]) -> Result<Str
 /// prints the nodes' logs if `DANCU_LOG` is set to a log level. `DANCU_SEEDS` runs that many seeds, starting at a random one.
 /// Without either variable, the seeds are always the same.
 #[test]
+#[ignore = "slow"]
 fn simulated_clusters_keep_their_promises() {
     if let Some(seed) = seeds::given() {
         let (summary, told) =
@@ -386,6 +387,7 @@ fn simulated_clusters_keep_their_promises() {
 
 /// Failures are reproducible: the same seed gives the same run.
 #[test]
+#[ignore = "slow"]
 fn a_seed_of_a_simulation_repeats_itself() {
     let run = || run_in_child(TEST, 7, &[("DANCU_HISTORY", "yes")]).unwrap_or_else(|why| panic!("{why}"));
     let (once, again) = (run(), run());

@@ -18,7 +18,7 @@ use super::transitions::{Transition, Transitions};
 use super::twin::Twin;
 use crate::raft::hooks::hold_requests;
 use dancu_store::storage::state::Wrong;
-use dancu_store::testing::simulated::{Effect, GrayFault, LinkFault, PATHS, set_delays, set_gray_fault};
+use dancu_testkit::simulated::{Effect, GrayFault, LinkFault, PATHS, set_delays, set_gray_fault};
 
 /// Maximum number of concurrent faults.
 const MAX_CONCURRENT: usize = 3;

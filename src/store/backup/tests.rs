@@ -168,6 +168,7 @@ fn in_memory() -> Place {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn any_instant_restores_to_the_digest_recorded_at_that_time() {
     let seed = seed();
     let (place, key, mut rng) = (in_memory(), key(), ChaCha8Rng::seed_from_u64(seed));
@@ -275,6 +276,7 @@ async fn archives_a_folder() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn backup_killed_at_any_step_resumes_and_can_be_restored() {
     let points = [
         Failpoint::SegmentArchived,

@@ -28,7 +28,6 @@ pub fn key_set(text: &[u8]) {
 }
 
 /// Well-formed seed inputs for both targets.
-#[cfg(feature = "test-util")]
 pub fn seeds() -> Vec<(u8, Vec<u8>)> {
     let keys = keys();
     let header = format!(r#"{{"alg":"EdDSA","kid":"{}","typ":"{}"}}"#, keys.keys[0].kid, super::TYPE);

@@ -8,7 +8,6 @@
 //! | `signer` | this node's signing key |
 
 mod draft;
-#[cfg(feature = "fuzzing")]
 pub mod fuzz;
 mod issue;
 mod signer;

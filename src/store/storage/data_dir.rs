@@ -32,7 +32,6 @@ use super::log;
 use crate::testing::failpoint::{Failpoint, reached};
 
 pub use self::identity::Identity;
-#[cfg(feature = "fuzzing")]
 pub(super) use self::identity::{parse, render};
 pub(super) use self::identity::{reach_encryption, reach_level};
 pub use self::owner::give_to_owner;

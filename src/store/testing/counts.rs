@@ -23,14 +23,18 @@ thread_local! {
 }
 
 /// Adds one to a count.
+#[inline]
 pub(crate) fn add(count: fn(&mut Counts) -> &mut usize) {
-    let mut counts = COUNTS.get();
-    *count(&mut counts) += 1;
-    COUNTS.set(counts);
+    if cfg!(debug_assertions) {
+        let mut counts = COUNTS.get();
+        *count(&mut counts) += 1;
+        COUNTS.set(counts);
+    }
 }
 
 /// The counts of `work`.
 pub fn of(work: impl FnOnce()) -> Counts {
+    dancu_defects::require_hooks();
     COUNTS.take();
     work();
     COUNTS.take()

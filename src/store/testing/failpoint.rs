@@ -1,7 +1,14 @@
 //! Failpoints: named points between two disk writes, at which a test can kill the process. As with `kill -9`, no destructors run
-//! and nothing more is written. Failpoints are active only in unit tests and with the feature `test-util`, never in a production
+//! and nothing more is written. Failpoints are active only in builds with debug assertions, never in a production
 //! node. `DANCU_FAILPOINT=NAME:N` kills the process the N-th time that it reaches the point NAME. `storage::tests` kills a
 //! process at each point and checks the files that the process leaves behind.
+
+use std::path::Path;
+use std::process::Command;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use rustix::process::{Signal, getpid, kill_process};
 
 /// Declares the failpoints in one list, so that the tests visit all of them.
 macro_rules! failpoints {
@@ -12,7 +19,6 @@ macro_rules! failpoints {
             $($(#[doc = $doc])+ $name,)+
         }
 
-        #[cfg(any(test, feature = "test-util"))]
         impl Failpoint {
             /// All of them, in the order of their numbers.
             pub const ALL: &[Self] = &[$(Self::$name),+];
@@ -90,64 +96,53 @@ failpoints! {
     RewriteFinished = "encryption.finished",
 }
 
-/// Does nothing: this build has no failpoints.
-#[cfg(not(any(test, feature = "test-util")))]
+static PASSES: [AtomicU64; Failpoint::ALL.len()] = [const { AtomicU64::new(0) }; Failpoint::ALL.len()];
+
+/// Ends the process here if `DANCU_FAILPOINT` selects this point.
 #[inline]
-pub fn reached(_: Failpoint) {}
-
-#[cfg(any(test, feature = "test-util"))]
-pub use self::armed::{die, ends_before, passes, reached};
-
-#[cfg(any(test, feature = "test-util"))]
-mod armed {
-    use std::path::Path;
-    use std::process::Command;
-    use std::sync::OnceLock;
-    use std::sync::atomic::{AtomicU64, Ordering};
-
-    use rustix::process::{Signal, getpid, kill_process};
-
-    use super::Failpoint;
-
-    static PASSES: [AtomicU64; Failpoint::ALL.len()] = [const { AtomicU64::new(0) }; Failpoint::ALL.len()];
-
-    /// Ends the process here if `DANCU_FAILPOINT` selects this point.
-    pub fn reached(point: Failpoint) {
-        static ARMED: OnceLock<Option<(String, u64)>> = OnceLock::new();
-        let pass = PASSES[point as usize].fetch_add(1, Ordering::SeqCst) + 1;
-        let armed = ARMED.get_or_init(|| {
-            let text = std::env::var("DANCU_FAILPOINT").ok()?;
-            let (name, pass) = text.split_once(':').expect("DANCU_FAILPOINT is NAME:N");
-            assert!(Failpoint::ALL.iter().any(|point| point.name() == name), "no failpoint is called {name}");
-            Some((name.to_owned(), pass.parse().expect("DANCU_FAILPOINT is NAME:N")))
-        });
-        if armed.as_ref().is_some_and(|(name, nth)| name == point.name() && *nth == pass) {
-            die();
-        }
+pub fn reached(point: Failpoint) {
+    if cfg!(debug_assertions) {
+        count_pass(point);
     }
+}
 
-    /// How often each point has been reached, in the order of [`Failpoint::ALL`].
-    pub fn passes() -> Vec<u64> {
-        PASSES.iter().map(|passes| passes.load(Ordering::SeqCst)).collect()
+fn count_pass(point: Failpoint) {
+    static ARMED: OnceLock<Option<(String, u64)>> = OnceLock::new();
+    let pass = PASSES[point as usize].fetch_add(1, Ordering::SeqCst) + 1;
+    let armed = ARMED.get_or_init(|| {
+        let text = std::env::var("DANCU_FAILPOINT").ok()?;
+        let (name, pass) = text.split_once(':').expect("DANCU_FAILPOINT is NAME:N");
+        assert!(Failpoint::ALL.iter().any(|point| point.name() == name), "no failpoint is called {name}");
+        Some((name.to_owned(), pass.parse().expect("DANCU_FAILPOINT is NAME:N")))
+    });
+    if armed.as_ref().is_some_and(|(name, nth)| name == point.name() && *nth == pass) {
+        die();
     }
+}
 
-    /// Runs a test in a child process that is killed the `pass`-th time that it reaches a point. The child finds its directory in
-    /// the environment variable `variable`. Returns whether the test completed before it was killed.
-    pub fn ends_before(test: &str, (variable, folder): (&str, &Path), point: Failpoint, pass: u32) -> bool {
-        let mut process = Command::new(std::env::current_exe().expect("a process has a program"));
-        process.args([test, "--exact"]).env(variable, folder);
-        let process = process.env("DANCU_FAILPOINT", format!("{}:{pass}", point.name())).output();
-        let ended = process.expect("the program of this test runs");
-        let text = String::from_utf8_lossy(&ended.stdout);
-        assert!(ended.status.success() || ended.status.code().is_none(), "{point:?}:{pass}: {text}");
-        ended.status.success()
-    }
+/// How often each point has been reached, in the order of [`Failpoint::ALL`].
+pub fn passes() -> Vec<u64> {
+    dancu_defects::require_hooks();
+    PASSES.iter().map(|passes| passes.load(Ordering::SeqCst)).collect()
+}
 
-    /// Ends the process like `kill -9`.
-    pub fn die() -> ! {
-        kill_process(getpid(), Signal::KILL).expect("a process may kill itself");
-        loop {
-            std::thread::park();
-        }
+/// Runs a test in a child process that is killed the `pass`-th time that it reaches a point. The child finds its directory in
+/// the environment variable `variable`. Returns whether the test completed before it was killed.
+pub fn ends_before(test: &str, (variable, folder): (&str, &Path), point: Failpoint, pass: u32) -> bool {
+    dancu_defects::require_hooks();
+    let mut process = Command::new(std::env::current_exe().expect("a process has a program"));
+    process.args([test, "--exact"]).env(variable, folder);
+    let process = process.env("DANCU_FAILPOINT", format!("{}:{pass}", point.name())).output();
+    let ended = process.expect("the program of this test runs");
+    let text = String::from_utf8_lossy(&ended.stdout);
+    assert!(ended.status.success() || ended.status.code().is_none(), "{point:?}:{pass}: {text}");
+    ended.status.success()
+}
+
+/// Ends the process like `kill -9`.
+pub fn die() -> ! {
+    kill_process(getpid(), Signal::KILL).expect("a process may kill itself");
+    loop {
+        std::thread::park();
     }
 }

@@ -1,12 +1,8 @@
-//! Test hooks inside the product: failpoints, and a simulated network and disk. Production code calls only the hooks for
-//! failpoints. In a production build, those hooks do nothing.
+//! Test hooks, and the fixtures that the tests of this crate share with those of `dancu-node`. The hooks are active only in
+//! builds with debug assertions. No command calls the fixtures, so the linker drops them.
 
-#[cfg(any(test, feature = "test-util"))]
 pub mod counts;
 pub mod failpoint;
-#[cfg(any(test, feature = "test-util"))]
 pub mod keyrings;
-#[cfg(any(test, feature = "test-util"))]
 pub mod memory_logs;
-#[cfg(any(test, feature = "test-util"))]
-pub mod simulated;
+pub mod small_steps;

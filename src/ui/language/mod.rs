@@ -4,7 +4,6 @@
 //! fields and values. This module renders the messages and the display names in the user's language. JSON, CSV, exit codes and
 //! option values are not translated.
 
-#[cfg(any(test, feature = "test-util"))]
 pub mod spelling;
 pub mod syllable;
 #[cfg(test)]

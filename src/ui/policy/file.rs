@@ -356,7 +356,6 @@ pub fn permission_word(permission: &VerifyPermission) -> String {
 }
 
 /// Loads the sample file `cluster/policy.toml`.
-#[cfg(any(test, feature = "test-util"))]
 pub fn sample() -> dancu_domain::policy::Policies {
     use dancu_domain::policy::{Policies, change};
     use dancu_proto::registry::ApplyPoliciesRequest;

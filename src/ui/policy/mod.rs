@@ -5,6 +5,5 @@ pub mod show;
 pub mod words;
 
 pub use self::file::everything;
-#[cfg(any(test, feature = "test-util"))]
 pub use self::file::sample;
 pub use self::show::policies_of;

@@ -1,7 +1,7 @@
 //! Criterion microbenchmarks. They measure the cost of writes, verifications, the Raft log and snapshots, with no network
 //! involved.
 //!
-//! `cargo bench --locked --bench micro` runs all benchmarks. To select some by name, append a filter such as `-- apply`. The
+//! `cargo bench -p dancu-microbenchmarks` runs all benchmarks. To select some by name, append a filter such as `-- apply`. The
 //! results are stored in target/criterion and compared with those of the previous run.
 
 #![allow(clippy::unwrap_used)]

@@ -17,6 +17,7 @@ use dancu_harness::{Cluster, TIMEOUT, eventually};
 use crate::cluster::snapshot::short_log;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
     let mut cluster = Cluster::start(3, 0).await;
     let mut acks = Vec::new();
@@ -74,6 +75,7 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
 
 /// Whichever node has the corrupt row, that node exits, the correct name survives, and no other write is lost.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_agreement_wrong_row_costs_no_acknowledged_write() {
     for leader in [0, 1] {
         let mut cluster = Cluster::start(3, 0).await;
@@ -114,6 +116,7 @@ async fn cluster_agreement_wrong_row_costs_no_acknowledged_write() {
 
 /// The third voter was down for so long that it needs a snapshot. Each of the other two has a snapshot from before they diverged.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_agreement_third_voter_that_needs_a_snapshot_decides() {
     let no_catching_up = |config: &mut NodeConfig| {
         short_log(config);

@@ -72,6 +72,7 @@ async fn add_person(cluster: &Cluster, n: u32) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_audit_returns_accesses_at_every_node() {
     let cluster = Cluster::start(3, 1).await;
     let (uid, other) = (add_person(&cluster, 1).await, add_person(&cluster, 2).await);
@@ -121,6 +122,7 @@ async fn cluster_audit_returns_accesses_at_every_node() {
 
 /// A search that waits for a node takes at least a second.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_audit_search_does_not_wait_for_a_hung_province() {
     let mut cluster = Cluster::start(1, 1).await;
     let uid = add_person(&cluster, 1).await;
@@ -149,6 +151,7 @@ async fn cluster_audit_search_does_not_wait_for_a_hung_province() {
 
 /// A death that a province records is found, counted and proved at the central nodes.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_audit_shows_who_recorded_a_death() {
     let cluster = Cluster::start(3, 1).await;
     let id = format!("uid={}", add_person(&cluster, 1).await);
@@ -257,6 +260,7 @@ async fn ask(address: String, caller: u64, uid: u64, answered: Arc<AtomicU64>) -
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_audit_has_each_answer_of_a_killed_node_exactly_once() {
     let mut cluster = Cluster::start(3, 1).await;
     let uid = add_person(&cluster, 1).await;

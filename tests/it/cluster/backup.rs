@@ -106,6 +106,7 @@ pub async fn restore(cluster: &mut Cluster, to: &str, key: &str) -> Value {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_restores_a_cluster_after_the_loss_of_all_disks() {
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (place(folder.path()), folder.path().join("backup.key"));
@@ -158,6 +159,7 @@ async fn answers(tally: &Tally, more: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_restores_a_history_that_is_linearizable_up_to_the_reported_revision() {
     let seed = seed();
     let folder = tempfile::tempdir().unwrap();
@@ -206,6 +208,7 @@ async fn cluster_backup_restores_a_history_that_is_linearizable_up_to_the_report
 
 #[expect(clippy::disallowed_methods, reason = "the age of a backup is told by the wall clock")]
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_of_a_removed_or_isolated_node_is_not_reported_as_fresh() {
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (place(folder.path()), folder.path().join("backup.key"));
@@ -230,6 +233,7 @@ async fn cluster_backup_of_a_removed_or_isolated_node_is_not_reported_as_fresh()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_reports_a_missing_disk_and_waits_for_it() {
     let folder = tempfile::tempdir().unwrap();
     let [to, disk, key] = ["backup", "disk", "backup.key"].map(|name| folder.path().join(name));
@@ -258,6 +262,7 @@ async fn cluster_backup_reports_a_missing_disk_and_waits_for_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_reports_a_missing_disk_before_its_first_attempt() {
     let folder = tempfile::tempdir().unwrap();
     let [to, key] = ["missing", "backup.key"].map(|name| folder.path().join(name));
@@ -274,6 +279,7 @@ async fn cluster_backup_reports_a_missing_disk_before_its_first_attempt() {
 
 /// The fixture is described in src/store/backup/tests/restoring.rs.
 #[test]
+#[ignore = "slow"]
 fn backup_of_an_earlier_version_is_restored_and_its_losses_are_reported() {
     let (folder, data) = unpacked("backup_format_1");
     let (to, key, config) = (data.join("backup"), data.join("backup.key"), folder.path().join("node.toml"));

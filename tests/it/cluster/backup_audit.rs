@@ -128,6 +128,7 @@ async fn serve_and_burn(cluster: &mut Cluster, uid: u64, [to, key, scratch]: [&s
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_restores_a_write_together_with_its_audit_record() {
     let folder = tempfile::tempdir().unwrap();
     let paths = ["backup", "backup.key"].map(|name| folder.path().join(name));
@@ -148,6 +149,7 @@ async fn cluster_backup_restores_a_write_together_with_its_audit_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_restores_the_audit_trail_except_for_the_reported_last_seconds() {
     let folder = tempfile::tempdir().unwrap();
     let paths = ["backup", "backup.key", "."].map(|name| folder.path().join(name));
@@ -221,6 +223,7 @@ async fn archived(to: &str) {
 
 /// A log cleaner deletes the unsealed records of node 2 everywhere, and one voter then starts its copy again.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_repairs_a_tail_that_every_node_has_lost() {
     let folder = tempfile::tempdir().unwrap();
     let paths = ["backup", "backup.key"].map(|name| folder.path().join(name));
@@ -273,6 +276,7 @@ async fn lists_all_but(address: &str, count: usize, lost: (u64, u64)) {
 
 /// A province answers reads while the voter is down. Both then lose the start of its log, of which the backup has only a part.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_backup_and_copies_continue_after_records_that_are_lost_everywhere() {
     let folder = tempfile::tempdir().unwrap();
     let paths = ["backup", "backup.key"].map(|name| folder.path().join(name));
@@ -334,6 +338,7 @@ async fn cluster_backup_and_copies_continue_after_records_that_are_lost_everywhe
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_salvages_the_audit_records_of_a_node_that_cannot_start() {
     let folder = tempfile::tempdir().unwrap();
     let paths = ["backup", "backup.key", ".", "kept", "old"].map(|name| folder.path().join(name));

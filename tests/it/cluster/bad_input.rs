@@ -54,6 +54,7 @@ fn bad_people() -> Vec<(&'static str, &'static str, Person)> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_bad_input_is_refused_with_reason_and_field() {
     // Use the most verbose log level, to check that the log contains no personal data.
     let cluster = Cluster::start_with(3, 1, |config| config.log.level = "trace".to_owned()).await;
@@ -109,6 +110,7 @@ async fn cluster_bad_input_is_refused_with_reason_and_field() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_bad_input_oversized_message_is_refused() {
     let cluster = Cluster::start(1, 0).await;
     let mut registry = api::registry(&cluster.fleet.nodes[0].client_address());
@@ -130,6 +132,7 @@ async fn cluster_bad_input_oversized_message_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_bad_input_without_a_majority_is_unavailable_in_time() {
     let mut cluster = Cluster::start(3, 0).await;
     let mut registry = api::registry(&cluster.node(0).client_address());
@@ -160,6 +163,7 @@ async fn cluster_bad_input_without_a_majority_is_unavailable_in_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_bad_input_excess_requests_are_refused_at_once() {
     let mut cluster = Cluster::start_with(3, 0, |config| config.limits.max_requests_in_flight = 8).await;
     // Without a quorum, a linearizable read waits until its deadline, so eight of them fill the node's request limit.

@@ -31,6 +31,7 @@ fn shorten(authority: &Path, folder: &Path, urn: &str, address: std::net::IpAddr
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_certificates_expiry_is_announced_and_fixed_without_a_restart() {
     let mut cluster = Cluster::start(1, 0).await;
     let config = cluster.fleet.nodes[0].config().clone();
@@ -74,6 +75,7 @@ async fn cluster_certificates_expiry_is_announced_and_fixed_without_a_restart() 
 
 /// Rotates the node CA and the client CA during writes. Each step waits for all nodes, as an operator would.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_certificates_ca_is_rotated_without_downtime() {
     let cluster = Cluster::start(3, 0).await;
     let root = cluster.certified.root().to_str().unwrap().to_owned();

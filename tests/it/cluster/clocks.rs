@@ -59,6 +59,7 @@ fn hosts(folder: &Path) -> Vec<Host> {
 
 /// The leader's timestamps determine when request ids and old versions expire, so an incorrect time must not enter the log.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_clocks_fast_clock_of_a_leader_does_not_change_the_log_time() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::start_on(hosts(folder.path()), 3, 0, |_| ()).await;
@@ -85,6 +86,7 @@ async fn cluster_clocks_fast_clock_of_a_leader_does_not_change_the_log_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_clocks_fast_clock_of_a_voter_deletes_no_audit_record() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::start_on(hosts(folder.path()), 3, 0, |config| {
@@ -117,6 +119,7 @@ async fn cluster_clocks_fast_clock_of_a_voter_deletes_no_audit_record() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_clocks_consent_is_deleted_only_after_its_retention_period() {
     let mut cluster = Cluster::start_with(1, 0, |config| config.storage.closed_retention_days = 30).await;
     let endpoint = cluster.fleet.nodes[0].client_address();

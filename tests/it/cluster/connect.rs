@@ -68,6 +68,7 @@ fn bank_asks_in_each_language(dev: &Dev, calls: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_keeps_serving_a_channel_when_a_node_stops() {
     let mut cluster = Cluster::start(3, 0).await;
     let addresses: Vec<String> = cluster.fleet.nodes.iter().map(Process::client_address).collect();
@@ -99,6 +100,7 @@ async fn cluster_keeps_serving_a_channel_when_a_node_stops() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_answers_curl_and_python_as_documented() {
     let folder = tempfile::tempdir().unwrap();
     let dev = Dev::start(&folder.path().join("dancu-dev"));

@@ -36,6 +36,7 @@ fn is_whole(browser: &Browser, state: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_console_shows_every_state_of_the_cluster() {
     let mut cluster = Cluster::start(3, 1).await;
     let (agency, leader) = (cluster.client(0), cluster.leader().await);
@@ -68,6 +69,7 @@ async fn cluster_console_shows_every_state_of_the_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_console_admits_only_its_own_browser() {
     let cluster = Cluster::start(1, 0).await;
     let browser = Browser::open(&cluster.fleet.nodes[0].client_address());

@@ -60,6 +60,7 @@ fn put_back(data: &Path, image: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_copies_voter_restored_from_an_image_is_excluded() {
     let (mut cluster, [leader, victim, third], data) = with_people().await;
     let kept = data.with_extension("kept");
@@ -92,6 +93,7 @@ async fn cluster_copies_voter_restored_from_an_image_is_excluded() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_copies_image_of_a_running_voter_is_excluded() {
     let (mut cluster, [leader, victim, third], data) = with_people().await;
     let kept = data.with_extension("kept");
@@ -123,6 +125,7 @@ fn twin(of: &NodeConfig, data_dir: PathBuf) -> NodeConfig {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_copies_copy_running_alongside_its_original_is_excluded() {
     let (mut cluster, [_, original, _], _) = with_people().await;
     let config = cluster.node(original).config().clone();

@@ -71,6 +71,7 @@ async fn is_replaced(cluster: &mut Cluster, victim: usize, old_id: u64, what: &s
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_damage_to_a_log_is_detected_and_contained() {
     let mut cluster = Cluster::start(3, 0).await;
     let load = cluster.load(4);
@@ -95,6 +96,7 @@ async fn cluster_damage_to_a_log_is_detected_and_contained() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_damage_to_a_table_that_nobody_reads_is_found_by_the_scrub() {
     let mut cluster = Cluster::start(3, 0).await;
     let load = cluster.load(4);

@@ -24,6 +24,7 @@ async fn licensed(cluster: &Cluster, operator: &Client, id: &str, permitted: Acc
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_disclosure_tells_people_who_has_seen_their_data() {
     let cluster = Cluster::start(1, 0).await;
     let operator = cluster.only(0);

@@ -14,6 +14,7 @@ const BATCHES: usize = 40;
 const BATCH: usize = 500;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_events_match_the_model_on_all_nodes() {
     let mut cluster = Cluster::start(3, 2).await;
     let client = cluster.client(4);

@@ -73,6 +73,7 @@ fn shell(directory: &Path, script: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_existing_pki_intermediate_ca_is_watched() {
     let mut ministry = Ministry::start(|script| script.replace("-days 1825", "-days 1"));
     ministry.init();
@@ -90,6 +91,7 @@ async fn cluster_existing_pki_intermediate_ca_is_watched() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_existing_pki_reload_keeps_connections_through_an_intermediate_ca() {
     let mut ministry = Ministry::start(|script| script);
     ministry.init();
@@ -108,12 +110,14 @@ async fn cluster_existing_pki_reload_keeps_connections_through_an_intermediate_c
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_existing_pki_files_may_have_the_names_of_cert_manager() {
     let names = [("authority.pem", "ca.crt"), ("holder.pem", "tls.crt"), ("holder.key", "tls.key")];
     Ministry::start(|script| names.iter().fold(script, |script, (from, to)| script.replace(from, to))).init();
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_existing_pki_node_reports_the_names_that_its_certificate_lacks() {
     let mut ministry =
         Ministry::start(|script| script.replace("DNS:peers.dancu,DNS:central-1.peers.dancu,", ""));

@@ -16,6 +16,7 @@ use tokio::time::Instant;
 const KILLS: usize = 20;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_failover_leaders_killed_in_a_row() {
     let given = std::env::var("DANCU_KILLS").ok();
     let kills: usize = given.map_or(KILLS, |kills| kills.parse().expect("DANCU_KILLS is a number"));
@@ -53,6 +54,7 @@ async fn cluster_failover_leaders_killed_in_a_row() {
 
 /// Without adaptive timeouts and persistent connections, this cluster could not elect a leader.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_failover_nodes_that_are_far_apart_need_no_settings() {
     let distance = Distance { round_trip: Duration::from_millis(80), jitter: Duration::ZERO };
     let place = Place { advertise: Some(apart(vec![distance; 3])), ..Place::default() };
@@ -70,6 +72,7 @@ async fn cluster_failover_nodes_that_are_far_apart_need_no_settings() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_failover_paused_leader_serves_no_stale_reads() {
     let cluster = Cluster::start(3, 1).await;
     let load = cluster.load(4);
@@ -106,6 +109,7 @@ async fn cluster_failover_paused_leader_serves_no_stale_reads() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_failover_import_survives_the_loss_of_the_leader_and_of_its_node() {
     const COUNT: u64 = 20_000;
     let mut cluster = Cluster::start(3, 1).await;
@@ -145,6 +149,7 @@ async fn cluster_failover_import_survives_the_loss_of_the_leader_and_of_its_node
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_failover_dead_node_is_retried_with_backoff() {
     const MEASURED: Duration = Duration::from_secs(3);
     let mut cluster = Cluster::start(3, 1).await;

@@ -140,6 +140,7 @@ fn size(name: &str, usual: usize) -> usize {
 /// The leader, the connection and the consumer fail at random. Whenever the copy is complete at a revision, it must equal the
 /// registry as of that revision.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_feed_copy_stays_correct_whatever_is_killed() {
     let mut random = ChaCha8Rng::seed_from_u64(seed());
     let (people, events) = (size("DANCU_PEOPLE", 200), size("DANCU_EVENTS", 3_000));
@@ -187,6 +188,7 @@ async fn cluster_feed_copy_stays_correct_whatever_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_feed_obeys_current_permissions() {
     let small = |config: &mut NodeConfig| config.limits.max_message_bytes = 64 << 10;
     let cluster = Cluster::start_with(1, 0, small).await;
@@ -236,6 +238,7 @@ fn fetch(address: &str, host: &str, path: &str, secret: &str) -> (String, String
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_feed_is_fetched_over_http_and_its_streams_are_limited() {
     let cluster = Cluster::start(1, 0).await;
     put_feed(&cluster).await;

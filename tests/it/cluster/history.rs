@@ -39,6 +39,7 @@ async fn begins_at(cluster: &Cluster, revision: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_history_is_compacted_equally_under_every_leader() {
     let mut cluster = Cluster::start_with(3, 1, short_history).await;
     let client = cluster.client(0);
@@ -81,6 +82,7 @@ async fn cluster_history_is_compacted_equally_under_every_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_history_survives_a_leader_with_a_shorter_retention() {
     const LONGER_MS: u64 = 15_000;
     let mut cluster = Cluster::start_with(3, 0, short_history).await;

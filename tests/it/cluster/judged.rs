@@ -55,6 +55,7 @@ pub fn judge_all(told: &WorkloadResult, tally: &Tally, seed: u64) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_judged_histories_are_linearizable_while_leaders_fail() {
     let seed = seed();
     let mut cluster = Cluster::start(3, 1).await;

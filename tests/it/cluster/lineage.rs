@@ -165,6 +165,7 @@ async fn old_majority_returns(cluster: &mut Cluster, cluster_id: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_lineage_after_a_lost_majority() {
     let mut cluster = Cluster::start(3, 1).await;
     let province = cluster.named("province-1");

@@ -87,6 +87,7 @@ async fn read(shared: Arc<Shared>, address: String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_linearizable_reads_at_a_province_while_leaders_change() {
     let mut cluster = Cluster::start(3, 1).await;
     let client = cluster.client(0);

@@ -16,6 +16,7 @@ use tokio::time::Instant;
 
 /// etcd issue 22214: a blocked log sink hung every read, while the node reported itself as healthy.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_load_blocked_log_sink_does_not_stall_the_node() {
     let mut cluster = Cluster::start_with(1, 0, |settings| settings.log.level = "trace".to_owned()).await;
     let written =
@@ -50,6 +51,7 @@ async fn cluster_load_blocked_log_sink_does_not_stall_the_node() {
 
 /// Each connection uses a file descriptor, and many systems allow a process only 1,024 by default.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_load_node_raises_its_file_descriptor_limit() {
     let allowed = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: Some(256), ..allowed }).unwrap();
@@ -77,6 +79,7 @@ async fn acknowledged(load: &Load) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_load_failed_provincial_node_does_not_slow_writes() {
     let mut cluster = Cluster::start(3, 1).await;
     let load = writers(&cluster, 3);

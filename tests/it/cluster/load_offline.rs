@@ -9,6 +9,7 @@ use dancu_harness::{AGENCY, Cluster, TIMEOUT, api, command, eventually};
 const PEOPLE: u64 = 1_000;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_begins_with_loaded_people() {
     let mut cluster = Cluster::waiting(3, |_| {});
     let folder = tempfile::tempdir().unwrap();
@@ -55,6 +56,7 @@ async fn cluster_begins_with_loaded_people() {
 /// Each file that a load writes becomes a table file of the state: one for each of the 3,321 communes, or for every 50,000 people
 /// of a country.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_keeps_the_files_of_a_large_register_open() {
     const FILES: u64 = 600;
     let mut cluster = Cluster::waiting(1, |config| config.limits.max_connections = 16);

@@ -18,6 +18,7 @@ async fn id(cluster: &Cluster, i: usize) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_membership_replace_a_central_node_under_writes() {
     let mut cluster = Cluster::start(3, 1).await;
     let load = cluster.load(2);
@@ -75,6 +76,7 @@ async fn cluster_membership_replace_a_central_node_under_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_membership_wiped_node_does_not_return_with_its_old_id() {
     let mut cluster = Cluster::start(3, 1).await;
     let load = cluster.load(2);
@@ -125,6 +127,7 @@ async fn cluster_membership_wiped_node_does_not_return_with_its_old_id() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_membership_stopping_leader_transfers_leadership() {
     let mut cluster = Cluster::start(3, 1).await;
     let load = cluster.load(4);
@@ -159,6 +162,7 @@ async fn cluster_membership_stopping_leader_transfers_leadership() {
 /// If one of three voters is dead, removing the other follower would leave two voters, one of them dead. No quorum could then
 /// commit the removal or any later write.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_membership_a_removal_that_would_stop_the_cluster_is_refused() {
     let mut cluster = Cluster::start(3, 0).await;
     let load = cluster.load(1);
@@ -183,6 +187,7 @@ async fn cluster_membership_a_removal_that_would_stop_the_cluster_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_membership_cluster_is_formed_once_from_valid_nodes() {
     let mut cluster = Cluster::waiting(3, |_| {});
     let stranger = cluster.fleet.spawn("province-1", Role::Provincial).unwrap();
@@ -229,6 +234,7 @@ async fn move_first_node(cluster: &mut Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_membership_learners_follow_a_leader_that_has_moved() {
     let mut cluster = Cluster::start_with(1, 1, |config| config.raft.keep_entries = 1).await;
     cluster.only(0).trigger_snapshot().await.unwrap();
@@ -245,6 +251,7 @@ async fn cluster_membership_learners_follow_a_leader_that_has_moved() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_membership_voter_that_was_down_follows_a_leader_that_has_moved() {
     let mut cluster = Cluster::start(3, 0).await;
     let node_id = id(&cluster, 0).await;

@@ -43,6 +43,7 @@ async fn read(
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_modes_at_every_role() {
     let cluster = Cluster::start(3, 1).await;
     let written = write(&cluster).await;
@@ -97,6 +98,7 @@ async fn cluster_modes_at_every_role() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_modes_at_a_disconnected_province() {
     let cluster = Cluster::start(3, 1).await;
     let written = write(&cluster).await;

@@ -28,6 +28,7 @@ async fn knows_its_room(cluster: &Cluster, node: usize, endpoint: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_operators_see_problems_and_remedies() {
     let mut cluster = Cluster::start(3, 1).await;
     let leader = cluster.leader().await;

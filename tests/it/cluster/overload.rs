@@ -152,18 +152,21 @@ async fn overload(operation: &'static str, batch: &'static str, sustained: &'sta
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_overload_writes() {
     // The leader always queues 256 writes, so this rate is sustained on a machine of any speed.
     overload("batch-write", "--batch=16", "--clients=16").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_overload_verifications() {
     overload("batch-verify", "--batch=64", "--clients=192").await;
 }
 
 /// Imports wait instead of being rejected, and leave the leader's queue to single writes.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_overload_imports_wait() {
     let cluster = Cluster::start_with(3, 0, |settings| settings.raft.write_queue_ms = 1).await;
     bench(&cluster, &["verify", "--seconds=0.1"]);

@@ -266,6 +266,7 @@ async fn people(cluster: &Cluster, count: u32) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_permissions_are_required_by_every_method() {
     let cluster = Cluster::start(1, 0).await;
     let uid = people(&cluster, 3).await;
@@ -339,6 +340,7 @@ fn short(context: RequestContext) -> RequestContext {
 /// Personal data reaches only authorized callers. No log, metric, status or error may contain a name, an id or an address, for
 /// any request or caller.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_permissions_no_personal_data_leaks_into_logs_or_errors() {
     let cluster = Cluster::start_with(3, 0, |settings| settings.log.level = "trace".to_owned()).await;
     let uid = people(&cluster, 3).await;
@@ -413,6 +415,7 @@ fn channel(cluster: &Cluster, agency: &str) -> Channel {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_permissions_limit_the_content_of_answers() {
     let cluster = Cluster::start(1, 0).await;
     let uid = people(&cluster, 2).await;

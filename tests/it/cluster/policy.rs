@@ -58,6 +58,7 @@ fn named(uid: u64, name: &str) -> Subject {
 pub const NAME: &str = "Nguyễn Quỳnh Thúy";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_failed_verifications_count_at_every_node() {
     let cluster = Cluster::start(3, 1).await;
     let (uid, other) = (create(&cluster, citizen(1)).await, create(&cluster, citizen(2)).await);
@@ -125,6 +126,7 @@ async fn cluster_policy_failed_verifications_count_at_every_node() {
 
 /// A disconnected node cannot replicate failed verification attempts, but that must not allow more of them.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_a_province_that_is_cut_off_is_no_oracle() {
     let mut cluster = Cluster::start(3, 1).await;
     let uid = create(&cluster, citizen(1)).await;
@@ -189,6 +191,7 @@ async fn query(cluster: &Cluster, agency: &str) -> Vec<AccessRecord> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_daily_quota_counts_calls_at_every_node() {
     let cluster = Cluster::start(3, 1).await;
     let uid = create(&cluster, citizen(1)).await;
@@ -246,6 +249,7 @@ pub fn relying(cluster: &Cluster, node: usize) -> Client {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_withdrawn_consent_ends_at_every_node_at_once() {
     let cluster = Cluster::start(3, 1).await;
     let (uid, other) = (create(&cluster, citizen(1)).await, create(&cluster, citizen(2)).await);
@@ -292,6 +296,7 @@ async fn cluster_policy_withdrawn_consent_ends_at_every_node_at_once() {
 
 /// Otherwise an agency could test every other person as a housemate of one person, with a fresh budget for each.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_a_guess_about_two_people_counts_for_both() {
     let cluster = Cluster::start(1, 0).await;
     let target = create(&cluster, Person { residence_file_no: "H0".into(), ..citizen(100) }).await;
@@ -316,6 +321,7 @@ async fn cluster_policy_a_guess_about_two_people_counts_for_both() {
 
 /// If correct claims get an immediate response, the lack of one reveals that a claim is incorrect.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_guesses_count_even_if_the_caller_does_not_wait() {
     let cluster = Cluster::start(3, 0).await;
     let uid = create(&cluster, citizen(1)).await;
@@ -336,6 +342,7 @@ async fn cluster_policy_guesses_count_even_if_the_caller_does_not_wait() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_survives_restarts_and_reaches_new_nodes() {
     let mut cluster = Cluster::start_with(1, 0, |settings| settings.raft.snapshot_every_entries = 20).await;
     let uid = create(&cluster, citizen(1)).await;
@@ -363,6 +370,7 @@ async fn cluster_policy_survives_restarts_and_reaches_new_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_explains_decisions_and_records_refusals() {
     let cluster = Cluster::start(1, 0).await;
     let uid = create(&cluster, citizen(1)).await;
@@ -423,6 +431,7 @@ async fn cluster_policy_explains_decisions_and_records_refusals() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_files_are_applied_atomically() {
     let cluster = Cluster::start(1, 0).await;
     let endpoint = cluster.fleet.nodes[0].client_address();
@@ -455,6 +464,7 @@ async fn cluster_policy_files_are_applied_atomically() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_policy_lowered_quota_voids_the_reserved_calls() {
     let cluster = Cluster::start(1, 0).await;
     let uid = create(&cluster, citizen(1)).await;

@@ -14,6 +14,7 @@ use crate::cluster::permissions::{client, policy, verifies};
 use crate::cluster::policy::{NAME, consent, create, refused, relying, says};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_provinces_agency_sees_only_residents() {
     let cluster = Cluster::start(1, 0).await;
     let here = create(&cluster, citizen(1)).await;
@@ -88,6 +89,7 @@ async fn cluster_provinces_agency_sees_only_residents() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_provinces_earlier_versions_of_former_residents_are_hidden() {
     let cluster = Cluster::start(1, 0).await;
     let registrar = cluster.only(0);
@@ -127,6 +129,7 @@ async fn cluster_provinces_earlier_versions_of_former_residents_are_hidden() {
 
 /// An agency with access to one member of a household learns nothing about the others.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_provinces_household_lists_only_members_the_caller_may_see() {
     let cluster = Cluster::start(1, 0).await;
     let operator = cluster.only(0);

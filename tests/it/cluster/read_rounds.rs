@@ -10,6 +10,7 @@ const READERS: u32 = 64;
 const READS_EACH: u32 = 300;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_read_rounds_are_shared_by_64_readers() {
     let mut cluster = Cluster::start(3, 1).await;
     let mut registry = api::registry(&cluster.node(0).client_address());

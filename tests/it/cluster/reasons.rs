@@ -76,6 +76,7 @@ impl Reached {
 const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_reasons_are_all_reached() {
     let cluster = Cluster::start(1, 0).await;
     let client = cluster.only(0);

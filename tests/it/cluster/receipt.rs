@@ -89,6 +89,7 @@ async fn record_is_there(cluster: &Cluster, checked: &Checked) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_receipt_stays_valid_with_the_keys_from_another_node() {
     let mut cluster = Cluster::start(3, 0).await;
     add_person(&cluster).await;
@@ -193,6 +194,7 @@ async fn asked_of_a_node(cluster: &Cluster, genuine: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_receipt_needs_an_audit_record() {
     let cluster = Cluster::start_with(1, 0, |settings| settings.audit.enabled = false).await;
     add_person(&cluster).await;

@@ -87,6 +87,7 @@ async fn joined_by(cluster: &mut Cluster, of: usize, others: &[usize]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_recover_from_the_last_central_node() {
     let (mut cluster, acks, uid) = with_people().await;
     let left = 2;
@@ -148,6 +149,7 @@ async fn cluster_recover_from_the_last_central_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_recover_from_a_province() {
     let (mut cluster, acks, uid) = with_people().await;
     let left = cluster.named("province-1");

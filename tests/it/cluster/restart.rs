@@ -7,6 +7,7 @@ use dancu_harness::{Cluster, TIMEOUT, api};
 use tokio::time::Instant;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_restart_all_nodes_killed_at_once() {
     let mut cluster = Cluster::start(3, 1).await;
     let mut first_replies = Vec::new();

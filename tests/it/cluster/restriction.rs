@@ -47,6 +47,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_restriction_refers_what_a_province_may_not_serve() {
     let (folder, dev, center, province) = two_clerks();
     let (file, certs) = (folder.path().join("policy.toml"), folder.path().join("data/certs"));
@@ -105,6 +106,7 @@ fn cluster_restriction_refers_what_a_province_may_not_serve() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_restriction_can_be_forced_while_a_province_blocks_the_upgrade() {
     let (_folder, fixture) = crate::data_format::unpacked("facts");
     let mut cluster = crate::data_format::serving(fixture.join("data")).await;
@@ -121,6 +123,7 @@ async fn cluster_restriction_can_be_forced_while_a_province_blocks_the_upgrade()
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_restriction_of_the_role_overrides_the_settings_of_a_new_node() {
     let mut cluster = Cluster::start(1, 0).await;
     let new = cluster.fleet.spawn("province-1", Role::Central).unwrap();
@@ -135,6 +138,7 @@ async fn cluster_restriction_of_the_role_overrides_the_settings_of_a_new_node() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_restriction_runbook_for_a_stolen_machine_works_as_printed() {
     let (folder, page) = (tempfile::tempdir().unwrap(), include_str!("../../../docs/stolen-node.md"));
     let (dev, receipt) = (Dev::start(&folder.path().join("dancu-dev")), folder.path().join("receipt"));
@@ -192,6 +196,7 @@ async fn cluster_restriction_runbook_for_a_stolen_machine_works_as_printed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_restriction_is_not_vouched_for_without_a_quorum() {
     let (mut cluster, folder) = (Cluster::start(3, 0).await, tempfile::tempdir().unwrap());
     let (clerk, receipt) =

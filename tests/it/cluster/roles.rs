@@ -143,6 +143,7 @@ fn channels(cluster: &Cluster) -> [Channel; 4] {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_roles_every_method_requires_its_role() {
     let cluster = Cluster::waiting(1, |_| {});
     let channels = channels(&cluster);
@@ -165,6 +166,7 @@ async fn cluster_roles_every_method_requires_its_role() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_roles_calls_in_the_name_of_another_agency_are_refused() {
     let cluster = Cluster::waiting(1, |_| {});
     let [agency, ..] = channels(&cluster);

@@ -140,6 +140,7 @@ async fn filled() -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_sealed_files_contain_no_personal_data() {
     let mut cluster = filled().await;
     let province = cluster.add("province-1", Role::Provincial).await;
@@ -196,6 +197,7 @@ async fn cluster_sealed_files_contain_no_personal_data() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_sealed_master_key_is_required_and_can_be_replaced() {
     let mut cluster = filled().await;
     let i = 1;

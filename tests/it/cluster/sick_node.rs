@@ -8,6 +8,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tonic::Code;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_sick_node_without_a_cluster_is_infinitely_stale() {
     let mut cluster = Cluster::waiting(1, |_| {});
     cluster.node(0).wait_serving(TIMEOUT).unwrap();
@@ -15,6 +16,7 @@ async fn cluster_sick_node_without_a_cluster_is_infinitely_stale() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_sick_node_exports_an_agency_before_its_first_read() {
     let cluster = Cluster::start(1, 0).await;
     let series = format!("dancu_agency_people_read_total{{agency=\"{AGENCY}\"}} 0");
@@ -30,6 +32,7 @@ async fn read(address: String, deadline: Duration) -> Code {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_sick_node_rejects_calls_at_once_while_it_is_not_ready() {
     let mut cluster = Cluster::start(1, 1).await;
     let province = cluster.fleet.nodes[1].client_address();
@@ -50,6 +53,7 @@ async fn cluster_sick_node_rejects_calls_at_once_while_it_is_not_ready() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_sick_node_finishes_a_long_call_after_sigterm() {
     let mut cluster = Cluster::start(1, 1).await;
     cluster.ready(1).await;

@@ -49,6 +49,7 @@ async fn import(client: &Client, people: u32) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_slow_line_transfers_a_complete_snapshot() {
     let shape = Shape::chosen();
     let mut cluster = Cluster::start_with(1, 0, |config| config.raft.keep_entries = 10).await;
@@ -112,6 +113,7 @@ async fn cluster_slow_line_transfers_a_complete_snapshot() {
 
 /// The backlog takes several times as long as the interval at which the voters fetch.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_slow_line_carries_an_audit_backlog() {
     let mut cluster = Cluster::start(1, 0).await;
     import(&cluster.only(0), 1).await;

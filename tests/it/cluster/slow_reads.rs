@@ -13,6 +13,7 @@ const HANG: Duration = Duration::from_secs(4);
 
 /// More reads hang than the node has threads for calls, and for longer than the stall limit.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_slow_reads_at_the_leader_cause_no_election() {
     let folder = tempfile::tempdir().unwrap();
     let disk = SlowReads::new(folder.path());

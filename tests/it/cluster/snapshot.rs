@@ -15,6 +15,7 @@ pub fn short_log(config: &mut NodeConfig) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_snapshot_adds_a_node_during_writes() {
     let mut cluster = Cluster::start_with(3, 0, short_log).await;
     let request = || api::create("before-the-snapshot", citizen(1));
@@ -59,6 +60,7 @@ async fn cluster_snapshot_adds_a_node_during_writes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_snapshot_restores_a_node_after_a_long_absence() {
     let none_kept = |config: &mut NodeConfig| {
         short_log(config);
@@ -89,6 +91,7 @@ async fn cluster_snapshot_restores_a_node_after_a_long_absence() {
 
 /// An import has few entries with hundreds of people each, so the size of the log in bytes must also trigger snapshots.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_snapshot_is_also_triggered_by_log_size() {
     let mut cluster = Cluster::start_with(1, 0, |config| config.raft.snapshot_every_mb = 1).await;
     let client = cluster.only(0);

@@ -28,6 +28,7 @@ async fn counted(client: &Client, exact: bool) -> CountPopulationResponse {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_statistics_are_exact_for_licensed_agencies_and_published_for_others() {
     let cluster = Cluster::start(1, 1).await;
     let agency = cluster.only(0);

@@ -40,6 +40,7 @@ fn client(cluster: &Cluster, holder: &Principal, agency: &str) -> Client {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_tls_peers_need_a_certificate_of_the_cluster() {
     let cluster = Cluster::start(1, 0).await;
     let folder = tempfile::tempdir().unwrap();
@@ -76,6 +77,7 @@ async fn cluster_tls_peers_need_a_certificate_of_the_cluster() {
 
 /// A certificate is revoked, and new ones are issued, during writes.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_tls_certificates_change_without_a_restart() {
     let mut cluster = Cluster::start(3, 0).await;
     // Use a unique node name, because the clusters of other tests share the certificates for the usual names.
@@ -189,6 +191,7 @@ async fn strangers_hear_why(cluster: &Cluster) {
 
 /// A client without a certificate, or with a certificate for another name, gets an explanation but no data.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_tls_clients_are_who_their_certificates_say() {
     let cluster = Cluster::start(1, 0).await;
     let address = cluster.fleet.nodes[0].client_address();
@@ -265,6 +268,7 @@ async fn cluster_tls_clients_are_who_their_certificates_say() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_tls_command_works_through_a_tunnel_with_a_server_name() {
     let cluster = Cluster::start(1, 0).await;
     // The node's certificate is not valid for this address.

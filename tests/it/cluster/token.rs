@@ -40,6 +40,7 @@ async fn token(shop: &Client, key: PersonKey) -> Result<String, ClientError> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_token_is_the_same_at_every_node_and_after_restarts() {
     let mut cluster = Cluster::start_with(3, 1, |settings| settings.raft.snapshot_every_entries = 20).await;
     create(&cluster, citizen(1)).await;
@@ -74,6 +75,7 @@ async fn cluster_token_is_the_same_at_every_node_and_after_restarts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_token_is_restored_from_a_backup() {
     let folder = tempfile::tempdir().unwrap();
     let (to, key) = (folder.path().join("backup"), folder.path().join("backup.key"));

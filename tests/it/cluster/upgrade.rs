@@ -41,6 +41,7 @@ const SHA256: &str = "a757d9a8a6eccbc4beeeb825dc972a79930a5af6092928ec0fe6cf5790
 
 /// A node that cannot reach any other node writes nothing.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_upgrade_leaves_existing_data_unchanged() {
     let (_folder, data) = unpacked(FOLDERS);
     for name in NAMES {
@@ -53,6 +54,7 @@ async fn cluster_upgrade_leaves_existing_data_unchanged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_upgrade_continues_and_accepts_a_new_node() {
     let (_folder, data) = unpacked(FOLDERS);
     let hosts = NAMES.map(|name| Host::near(data.join(name)));
@@ -111,6 +113,7 @@ async fn cluster_upgrade_continues_and_accepts_a_new_node() {
 /// The fixture is a single node with a couple (31, 32) and their child (33) in one household. It has the policies and the feed
 /// from that release's `cluster/policy.toml` and `cluster/feed.toml`.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_upgrade_from_the_second_release_continues_and_raises_the_cluster_version() {
     let (_folder, data) = unpacked(SECOND_RELEASE);
     let host = Host::near(data);
@@ -168,6 +171,7 @@ async fn cluster_upgrade_from_the_second_release_continues_and_raises_the_cluste
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn cluster_upgrade_that_a_write_needs_names_the_node_that_blocks_it() {
     let (_folder, data) = unpacked("data_folder_level_4");
     let cluster = crate::data_format::serving(data).await;

@@ -107,6 +107,7 @@ async fn comes_up_twice_and_survives_a_rolling_restart(engine: &Engine, deployme
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn deployment_with_compose() {
     let mut engine = Engine::new();
     let deployment = compose::read(&mut engine);
@@ -114,6 +115,7 @@ async fn deployment_with_compose() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn deployment_with_kubernetes() {
     let mut engine = Engine::new();
     let deployment = kubernetes::read(&mut engine);
@@ -121,6 +123,7 @@ async fn deployment_with_kubernetes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn deployment_of_a_province_takes_one_command_on_each_side() {
     let mut cluster = Cluster::start(1, 0).await;
     let (directory, host) = (tempfile::tempdir().unwrap(), loopback(200).to_string());

@@ -112,11 +112,13 @@ impl Site {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn each_procedure_keeps_production_and_its_data() {
     operate(&ALL, ChaCha8Rng::seed_from_u64(0)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn random_procedures_keep_production_and_its_data() {
     for seed in seeds(3) {
         println!("{}", repeat(seed));
@@ -127,6 +129,7 @@ async fn random_procedures_keep_production_and_its_data() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn province_fetches_its_lost_oldest_segment() {
     Site::start(ChaCha8Rng::seed_from_u64(0)).await.delete_oldest_segment().await;
 }

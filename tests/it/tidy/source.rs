@@ -3,6 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
+/// Test code without `cfg(test)`, because the tests of other crates call it.
+const SHARED_FIXTURES: [&str; 3] = [
+    "src/store/storage/state/load/listing.rs",
+    "src/store/testing/keyrings.rs",
+    "src/store/testing/memory_logs.rs",
+];
+
 /// A text file of the project.
 pub struct Source {
     /// Relative to the root, with '/'.
@@ -38,6 +45,7 @@ impl Source {
             || self.path.ends_with("/tests.rs")
             || self.path.contains("/tests/")
             || self.path.starts_with("tests/")
+            || SHARED_FIXTURES.contains(&self.path.as_str())
             || self.path.starts_with("src/node/simulation/")
         {
             return "";
@@ -54,7 +62,6 @@ impl Source {
         let Some((folder, file)) = self.path.rsplit_once('/') else { return false };
         let read = |name| fs::read_to_string(root().join(folder).join(name));
         let parent = read("mod.rs").or_else(|_| read("lib.rs")).unwrap_or_default();
-        let parent = parent.replace("any(test, feature = \"test-util\")", "test");
         let module = format!("mod {};", file.trim_end_matches(".rs"));
         parent.split("#[cfg(test)]\n").skip(1).any(|after| {
             let line = after.lines().next().unwrap_or_default();

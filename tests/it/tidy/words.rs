@@ -5,6 +5,11 @@ use super::source::Source;
 /// Unfinished code, including disabled tests.
 const UNFINISHED: [&str; 4] = ["todo!(", "unimplemented!(", "dbg!(", "#[ignore"];
 
+/// Puts a test into the slow tier, which CI runs too.
+const SLOW: &str = r#"#[ignore = "slow"]"#;
+/// Leaves an integration test to `scripts/test --release`.
+const OPTIMIZED: &str = r#"#[ignore = "needs an optimized binary"]"#;
+
 /// Markers of unfinished work in comments. Each is split in two, because this file is checked too.
 const NOTES: [&str; 2] = [concat!("TO", "DO"), concat!("FIX", "ME")];
 
@@ -20,7 +25,12 @@ pub fn module_docs(source: &Source) -> Vec<String> {
 
 /// Reports unfinished work.
 pub fn unfinished(source: &Source) -> Vec<String> {
-    let mut complaints = occurrences(source, &source.code, &UNFINISHED, "finish it or leave it out");
+    let mut text = source.text.replace(SLOW, "");
+    if source.path.starts_with("tests/it/") {
+        text = text.replace(OPTIMIZED, "");
+    }
+    let code = Source::new(&source.path, &text).code;
+    let mut complaints = occurrences(source, &code, &UNFINISHED, "finish it or leave it out");
     complaints.extend(occurrences(
         source,
         &source.text,
@@ -99,6 +109,9 @@ fn unfinished_work_is_found() {
     let expected = [format!("src/a.rs:1: todo!(: {advice}"), format!("src/a.rs:2: dbg!(: {advice}")];
     assert_eq!(unfinished(&Source::new("src/a.rs", text)), expected);
     assert_eq!(unfinished(&Source::new("src/a.rs", &format!("// {}: later\n#[ignore]", NOTES[0]))).len(), 2);
+    assert_eq!(unfinished(&Source::new("src/a.rs", SLOW)).len(), 0);
+    assert_eq!(unfinished(&Source::new("src/a.rs", OPTIMIZED)).len(), 1);
+    assert_eq!(unfinished(&Source::new("src/a.rs", &SLOW.replace("slow", "flaky"))).len(), 1);
 }
 
 #[test]

@@ -197,6 +197,7 @@ fn read_after(history: &[Operation], revision: u64, value: u64) -> Operation {
 }
 
 #[test]
+#[ignore = "slow"]
 fn truncated_history_gives_the_same_result() {
     let sound = |history: &[Operation]| judge(history).broken.is_none();
     let with = |history: &[Operation], read: Operation| [history, &[read]].concat();

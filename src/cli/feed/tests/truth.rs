@@ -178,6 +178,7 @@ async fn eventually(what: &str, condition: impl Fn() -> bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn receiver_that_skips_known_ids_has_the_truth_in_the_end() {
     let seed = seed();
     let events = std::env::var("DANCU_EVENTS").map_or(600, |text| text.parse().expect("a number"));

@@ -47,6 +47,7 @@ use self::report::Run;
 use self::runner::Runner;
 use self::site::{Local, Site, Target};
 use self::skew::Skew;
+use crate::version::{IS_OPTIMIZED, UNOPTIMIZED};
 
 /// Options of the benchmark.
 #[derive(clap::Args)]
@@ -133,6 +134,9 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
 }
 
 async fn bench(args: &Args, output: &Output) -> Result<ExitCode, Failure> {
+    if !IS_OPTIMIZED {
+        dancu_ui::errln!("dancu: {UNOPTIMIZED}");
+    }
     let progress = ProgressBar::no_length();
     let site = Site::find(&args.local, &args.connect).await?;
     let runner = Runner::prepare(site, (&args.connect, &args.freshness), &args.how, &progress).await?;
@@ -144,7 +148,7 @@ async fn bench(args: &Args, output: &Output) -> Result<ExitCode, Failure> {
     }
     progress.finish_and_clear();
     output.result(
-        || json!({ "runs": runs.iter().map(Run::json).collect::<Vec<_>>() }),
+        || json!({ "optimized": IS_OPTIMIZED, "runs": runs.iter().map(Run::json).collect::<Vec<_>>() }),
         || report::text(&runs),
     )?;
     let clean = runs.iter().all(|run| run.errors() == 0 && run.measured.operations() > 0);

@@ -29,6 +29,7 @@ use serde_json::{Map, Value};
 use super::bootstrap;
 use super::fleet::load::Load;
 use super::fleet::{Fleet, Issuer};
+use crate::version::{IS_OPTIMIZED, UNOPTIMIZED};
 
 /// Options of the demo.
 #[derive(clap::Args)]
@@ -42,8 +43,7 @@ pub struct Args {
     /// Keep the nodes' directories, configurations and logs here [default: a temporary directory, deleted at the end]
     #[arg(long)]
     keep: Option<PathBuf>,
-    /// A program that verifies a receipt, called with the receipt file and the key set file; scripts/demo passes one written
-    /// in Python
+    /// A program that verifies a receipt, called with the receipt file and the key set file
     #[arg(long, value_name = "PROGRAM")]
     receipt_check: Option<PathBuf>,
 }
@@ -53,6 +53,9 @@ pub struct Args {
 /// # Errors
 /// See [`Failure`]: if a step could not run.
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
+    if !IS_OPTIMIZED {
+        dancu_ui::errln!("dancu: {UNOPTIMIZED}; a smaller --count shortens the demo");
+    }
     let (folder, temporary) = super::folder(args.keep.as_deref())?;
     tokio::select! {
         outcome = run_steps(&args, &folder, output) => {

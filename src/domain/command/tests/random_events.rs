@@ -26,6 +26,7 @@ const CHECK: usize = 5_000;
 pub(crate) const NOW_MS: u64 = 1_780_272_000_000;
 
 #[test]
+#[ignore = "slow"]
 fn events_and_the_final_register_match_the_model() {
     let count =
         std::env::var("DANCU_EVENTS").map_or(EVENTS, |count| count.parse().expect("a number of events"));

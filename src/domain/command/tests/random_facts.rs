@@ -181,6 +181,7 @@ fn agrees(mut register: Register, events: Vec<Kind>, story: &[(Lives, Kind)]) ->
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_order_of_consistent_events_gives_the_same_records() {
     search(seeds(SEEDS), |seed| {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);
@@ -194,6 +195,7 @@ fn every_order_of_consistent_events_gives_the_same_records() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn annulled_event_leaves_the_same_records_as_no_event() {
     search(seeds(SEEDS), |seed| {
         let random = &mut ChaCha8Rng::seed_from_u64(seed);

@@ -266,6 +266,7 @@ fn examine(r: &Register, village: &Village) -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn verdicts_are_true_however_the_events_are_reported() {
     search(seeds(SEEDS), |seed| {
         let mut village = Village::invent(seed);

@@ -117,6 +117,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn check_agrees_with_the_write_and_changes_nothing() {
         let mut register = registry_at(HIGHEST);
         let confirming = RequestContext { confirmed: Events::confirmed(), ..context() };

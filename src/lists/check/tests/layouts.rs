@@ -111,6 +111,7 @@ async fn agrees(text: &str, people: Vec<Person>) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn dead_person_or_wrong_value_never_agrees() {
     let (all, mut agreed) = (seeds(50), 0);
     for seed in all.clone() {

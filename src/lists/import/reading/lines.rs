@@ -83,7 +83,6 @@ impl Lines {
     }
 
     /// The lines of an in-memory buffer.
-    #[cfg(any(test, feature = "fuzzing"))]
     pub fn of(text: Vec<u8>) -> Self {
         Self::new(PathBuf::new(), Box::new(io::Cursor::new(text)), b'\n', Arc::default())
     }

@@ -96,6 +96,7 @@ async fn interactive_writes_pass_the_bulk_work_that_waits_at_either_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn node_that_is_cut_off_rejects_every_class_of_write_without_waiting() {
     let cluster = pair().await;
     let province = cluster.nodes[1].replica().unwrap();

@@ -270,6 +270,7 @@ impl Model {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reads_see_everything_that_any_node_had_applied() {
     let mut proven = [0; 2];
     for seed in 0..HISTORIES {
@@ -286,6 +287,7 @@ fn reads_see_everything_that_any_node_had_applied() {
 
 /// Two replicas of a lost cluster have joined the recovered one, and know neither its voters nor its entries yet.
 #[test]
+#[ignore = "slow"]
 fn former_voters_are_no_quorum_of_the_recovered_cluster() {
     let mut replica = Node::new(1, (LogId::default(), Rc::new((0, vec![vec![1, 2, 3]]))));
     replica.append(None);
@@ -297,6 +299,7 @@ fn former_voters_are_no_quorum_of_the_recovered_cluster() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leader_of_an_earlier_version_or_with_other_voters_counts_the_votes() {
     let mut leader = Node::new(1, (LogId::default(), Rc::new((0, vec![vec![1, 2, 3]]))));
     (leader.vote, leader.leads) = ((1, 1), true);

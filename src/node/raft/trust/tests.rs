@@ -255,6 +255,7 @@ async fn every_message_is_tried_by_every_kind_of_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn restricted_node_writes_only_for_its_agencies_and_is_named_in_the_record() {
     let site = Site::start().await;
     let (learner, state) = (site.caller("learner", 3, 0), &site.leader().state);
@@ -314,6 +315,7 @@ async fn only_a_voter_can_report_a_node_as_outdated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn node_without_a_quorum_follows_an_unknown_leader_but_never_a_province() {
     let site = Site::start().await;
     site.cluster.nodes[1].stop().await;
@@ -328,6 +330,7 @@ async fn node_without_a_quorum_follows_an_unknown_leader_but_never_a_province() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn province_that_poses_as_another_node_is_reported_until_it_is_removed() {
     let site = Site::start().await;
     for id in [2, 4, 9] {

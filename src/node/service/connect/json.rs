@@ -9,18 +9,15 @@
 
 mod invalid_items;
 
-use std::collections::HashMap;
-use std::sync::{LazyLock, OnceLock};
+use std::sync::OnceLock;
 
 use bytes::Bytes;
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Rejection};
-use dancu_proto::{is_json_within_limits, json, too_many_parts};
-use prost::Message;
+use dancu_proto::{is_json_within_limits, too_many_parts};
+use dancu_transcoding::{Messages, messages};
 use prost_reflect::MethodDescriptor;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use tonic::Status;
 
 use self::invalid_items::InvalidItems;
@@ -121,34 +118,4 @@ impl Json {
         };
         text.ok_or_else(|| status::internal_bug("a response has no JSON form"))
     }
-}
-
-/// The conversions between dancu JSON and protobuf for one method.
-struct Messages {
-    request: fn(&[u8]) -> Result<Bytes, Rejection>,
-    response: fn(&[u8]) -> Option<Bytes>,
-}
-
-impl Messages {
-    const fn of<Q: Message + DeserializeOwned, A: Message + Default + Serialize>() -> Self {
-        Self {
-            request: |text| Ok(json::read::<Q>(text)?.encode_to_vec().into()),
-            response: |message| serde_json::to_vec(&A::decode(message).ok()?).ok().map(Bytes::from),
-        }
-    }
-}
-
-/// Lists each method's path and messages.
-macro_rules! methods {
-    ($(($path:literal, $request:ty, $answer:ty),)+) => {
-        &[$(($path, Messages::of::<$request, $answer>())),+]
-    };
-}
-
-const METHODS: &[(&str, Messages)] = dancu_proto::with_public_methods!(methods);
-
-fn messages(path: &str) -> Option<&'static Messages> {
-    static BY_PATH: LazyLock<HashMap<&str, &Messages>> =
-        LazyLock::new(|| METHODS.iter().map(|(path, messages)| (*path, messages)).collect());
-    BY_PATH.get(path).copied()
 }

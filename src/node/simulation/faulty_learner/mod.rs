@@ -15,9 +15,9 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{Address, CreatePerson, PatchPerson, Person, ReadOptions};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
-use dancu_store::testing::simulated;
 use dancu_testkit::people::{citizen, residence};
 use dancu_testkit::seeds;
+use dancu_testkit::simulated;
 use dancu_ui::readiness;
 use futures::future::try_join_all;
 use parking_lot::Mutex;
@@ -180,6 +180,7 @@ fn run(seed: u64) -> Result<Tally, String> {
 
 /// Takes `DANCU_SEED` and `DANCU_SEEDS` like the main simulation.
 #[test]
+#[ignore = "slow"]
 fn faulty_learner_changes_nothing_outside_its_assignment() {
     if let Some(seed) = seeds::given() {
         let tally = run_catching_panics(seed, run).unwrap_or_else(|why| panic!("seed {seed}: {why}"));

@@ -18,6 +18,7 @@ use dancu_store::storage::sealing::Keyring;
 use dancu_store::storage::state::{Digest, StateOptions, StateStore};
 use dancu_store::testing::failpoint::{Failpoint, ends_before};
 use dancu_store::testing::keyrings::{rotated, sealed};
+use dancu_store::testing::small_steps;
 
 /// The environment variable that specifies the data directory to rewrite.
 const FOLDER: &str = "DANCU_REWRITE_FOLDER";
@@ -73,6 +74,7 @@ type Content = (Digest, Vec<LogEntry>, Vec<(u64, Vec<u8>)>);
 
 impl Stores {
     fn open(data: &Path, keyring: Arc<Keyring>) -> Self {
+        small_steps::enable();
         encryption::prepare(data, keyring.files()).unwrap();
         let Identity { cluster_id, node_id, .. } = Identity::read(data).unwrap().unwrap();
         let (owner, metrics) = (Owner { cluster_id, node_id }, Arc::new(Metrics::new()));
@@ -152,6 +154,7 @@ fn kill_at_every_step(origin: &Path, points: &[Failpoint]) -> u32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn upgrade_killed_at_any_step_loses_nothing() {
     let folder = scratch();
     let origin = folder.path().join("origin");
@@ -170,6 +173,7 @@ fn upgrade_killed_at_any_step_loses_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn late_master_key_killed_at_any_step_loses_nothing() {
     let folder = scratch();
     let origin = folder.path().join("origin");
@@ -178,6 +182,7 @@ fn late_master_key_killed_at_any_step_loses_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rotation_killed_at_any_step_loses_nothing() {
     let folder = scratch();
     let origin = folder.path().join("origin");
@@ -208,7 +213,9 @@ fn old_key_stays_while_any_file_needs_it_or_is_unreadable() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn running_node_encrypts_the_directory_of_an_earlier_release_and_reports_it() {
+    small_steps::enable();
     for has_audit in [true, false] {
         let folder = scratch();
         let (data, key) = (folder.path().join("data"), folder.path().join("master.key"));

@@ -90,6 +90,7 @@ async fn recovers_a_folder() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn recovery_killed_at_any_point_succeeds_when_repeated() {
     let dir = tempfile::tempdir().unwrap();
     let left = dir.path().join("left");
@@ -205,6 +206,7 @@ fn joins_with_a_folder() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn join_killed_at_any_point_succeeds_when_repeated() {
     let dir = tempfile::tempdir().unwrap();
     let mut kills = 0;

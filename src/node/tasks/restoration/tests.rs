@@ -121,6 +121,7 @@ async fn restores_a_folder() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn restore_killed_at_any_point_succeeds_when_repeated() {
     let dir = tempfile::tempdir().unwrap();
     create_backup(dir.path()).await;

@@ -150,7 +150,6 @@ impl<'a, F: FileExt> Frames<'a, F> {
 }
 
 /// The consecutive frames of these records.
-#[cfg(any(test, feature = "test-util"))]
 pub fn join<R: AsRef<[u8]>>(records: &[R]) -> Vec<u8> {
     let mut frames = Vec::new();
     records.iter().for_each(|record| put(&mut frames, |frames| frames.extend_from_slice(record.as_ref())));

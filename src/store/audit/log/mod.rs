@@ -274,7 +274,6 @@ impl Log {
     }
 
     /// Number of announced records that the next sync waits for.
-    #[cfg(any(test, feature = "test-util"))]
     pub fn announced(&self) -> usize {
         self.writer.waiting.lock().announced.len()
     }

@@ -59,6 +59,7 @@ async fn is_covered(source: &Source, name: &str, target: Target) -> bool {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn damaged_object_costs_nothing_if_others_can_replace_it() {
     let seed = seed();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);

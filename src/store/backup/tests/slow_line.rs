@@ -17,7 +17,7 @@ use super::store::Store;
 use super::*;
 use crate::backup::archive::{Entries, Frozen};
 use crate::storage::error::StorageError;
-use crate::testing::simulated;
+use dancu_testkit::simulated;
 
 /// The bandwidth in bytes per second, shared by all connections: 2 Mbit/s.
 const RATE: u64 = 250_000;

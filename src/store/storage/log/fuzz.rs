@@ -44,7 +44,6 @@ pub fn slot(bytes: &[u8]) {
 }
 
 /// A valid input for each target.
-#[cfg(feature = "test-util")]
 pub fn seeds() -> [Vec<u8>; 3] {
     use prost::Message;
     let id = LogId { term: 3, leader_id: 2, index: 7 };

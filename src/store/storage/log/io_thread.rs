@@ -105,18 +105,16 @@ impl IoThread {
 
     /// Like [`Self::run`], but as a task in a simulation. A simulated crash ends the task at any await point. Queued operations
     /// are then lost, whereas a batch that was written survives even if its callbacks have not run.
-    #[cfg(any(test, feature = "test-util"))]
     pub(super) async fn run_simulated(mut self) {
-        use crate::testing::simulated;
         let observer = self.observer.clone();
         loop {
             let Some(drained) = self.next_simulated().await else { break };
             let _writing = observer.activity().map(Activity::begin);
-            simulated::sync(self.shared.table.path()).await;
+            dancu_runtime::hooks::sync_delay(self.shared.table.path()).await;
             if let Err(error) = self.write(&drained) {
                 return self.fail(drained, &error);
             }
-            simulated::sync(self.shared.table.path()).await;
+            dancu_runtime::hooks::sync_delay(self.shared.table.path()).await;
             self.publish(drained);
         }
         if let Err(error) = self.end() {
@@ -125,7 +123,6 @@ impl IoThread {
     }
 
     /// As [`Self::next`].
-    #[cfg(any(test, feature = "test-util"))]
     async fn next_simulated(&self) -> Option<Drained> {
         let mut quiet = false;
         loop {

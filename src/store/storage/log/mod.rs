@@ -42,7 +42,6 @@
 //! - Repair of corruption, because the other nodes have all entries.
 
 mod cache;
-#[cfg(feature = "fuzzing")]
 pub mod fuzz;
 mod io_thread;
 mod live_wal;
@@ -164,7 +163,6 @@ struct Shared {
     /// Notified when the queue got shorter, or when the store has stopped.
     space: Condvar,
     /// Like `work`, for the simulation, in which the I/O thread is a task.
-    #[cfg(any(test, feature = "test-util"))]
     simulated_work: tokio::sync::Notify,
     table: Table,
     durable: watch::Receiver<Option<LogId>>,
@@ -332,7 +330,6 @@ impl Shared {
             queue,
             work: Condvar::new(),
             space: Condvar::new(),
-            #[cfg(any(test, feature = "test-util"))]
             simulated_work: tokio::sync::Notify::new(),
             table,
             durable,
@@ -349,8 +346,9 @@ impl Shared {
     /// Wakes the I/O thread.
     fn signal(&self) {
         self.work.notify_one();
-        #[cfg(any(test, feature = "test-util"))]
-        self.simulated_work.notify_one();
+        if cfg!(debug_assertions) {
+            self.simulated_work.notify_one();
+        }
     }
 
     /// Blocks the I/O thread until it is woken. Returns true on a timeout.

@@ -92,8 +92,7 @@ pub(super) fn open_table(
 
 /// Starts the I/O thread. In a simulation, starts a task instead, so that it runs on simulated time.
 fn start(io_thread: IoThread) -> io::Result<Option<JoinHandle<()>>> {
-    #[cfg(any(test, feature = "test-util"))]
-    if crate::testing::simulated::active() {
+    if dancu_runtime::hooks::is_simulated() {
         tokio::spawn(io_thread.run_simulated());
         return Ok(None);
     }

@@ -161,7 +161,6 @@ impl Table {
     }
 
     /// Its directory.
-    #[cfg(any(test, feature = "test-util"))]
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -413,8 +412,7 @@ fn db_options(keyring: &Keyring) -> Options {
 fn max_wal_bytes() -> u64 {
     // A file of this size is allocated at once. A simulation would do that in memory, a hundred times a second, for a small
     // log.
-    #[cfg(any(test, feature = "test-util"))]
-    if crate::testing::simulated::active() {
+    if dancu_runtime::hooks::is_simulated() {
         return MIB as u64;
     }
     MAX_WAL_BYTES

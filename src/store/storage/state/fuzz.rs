@@ -97,7 +97,6 @@ pub fn files(bytes: &[u8]) {
 }
 
 /// Valid examples: rows, keys, files.
-#[cfg(feature = "test-util")]
 pub fn seeds(
     person: dancu_proto::registry::Person,
     context: dancu_proto::registry::RequestContext,

@@ -367,7 +367,6 @@ impl Generation {
     }
 
     pub fn value(&self, table: Table, key: &[u8]) -> Result<Option<Value<'_>>, StorageError> {
-        #[cfg(any(test, feature = "test-util"))]
         crate::testing::counts::add(|counts| &mut counts.lookups);
         let missing = match self.row_cache.get(table, key) {
             Ok(cached) => return Ok(Some(Value::Cached(cached))),
@@ -466,7 +465,6 @@ impl Generation {
         let options = limited(options, reads::is_cache_only());
         let mut rows = reads::access(|| self.db.iterator_cf_opt(self.table(table), options, start));
         std::iter::from_fn(move || reads::access(|| rows.next())).map(move |row| {
-            #[cfg(any(test, feature = "test-util"))]
             crate::testing::counts::add(|counts| &mut counts.scanned_rows);
             let (key, stored) = row.map_err(|error| self.read_failed(error))?;
             let decrypted = match self.decrypted(table, &key, &stored)? {

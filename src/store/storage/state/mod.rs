@@ -118,7 +118,6 @@ mod expiry;
 mod falsify;
 mod feed;
 mod find;
-#[cfg(feature = "fuzzing")]
 pub mod fuzz;
 mod generation;
 mod guess_filter;

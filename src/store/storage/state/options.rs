@@ -96,13 +96,11 @@ impl StateObserver for () {
     fn compacted(&self, _versions: u32) {}
 
     fn decided_otherwise(&self, index: u64) {
-        #[cfg(any(test, feature = "test-util"))]
-        panic!("entry {index}: this node decides it otherwise than its leader");
-        #[cfg(not(any(test, feature = "test-util")))]
         tracing::error!(
             entry = index,
             "this node evaluates a log entry differently from the leader that wrote it"
         );
+        debug_assert!(false, "entry {index}: this node decides it otherwise than its leader");
     }
 }
 
@@ -237,8 +235,7 @@ pub(super) fn rocks(options: &StateOptions) -> Rocks {
     rocks.set_max_log_file_size(4 << 20);
     rocks.set_stats_dump_period_sec(0);
     // Compactions run on real threads, so the files of a snapshot would depend on their timing.
-    #[cfg(any(test, feature = "test-util"))]
-    rocks.set_disable_auto_compactions(crate::testing::simulated::active());
+    rocks.set_disable_auto_compactions(dancu_runtime::hooks::is_simulated());
     Rocks { common: rocks, cache }
 }
 

@@ -22,9 +22,12 @@ use crate::storage::encryption::Rewrite;
 use crate::storage::error::StorageError;
 use crate::storage::sealing::Keyring;
 use crate::storage::{files, stale_tables};
+use crate::testing::small_steps;
 
 /// The size of the replaced files that the newest snapshot may keep.
-const MAX_REPLACED_BYTES: u64 = if cfg!(any(test, feature = "test-util")) { 32 << 10 } else { 2 << 30 };
+fn max_replaced_bytes() -> u64 {
+    if small_steps::is_enabled() { 32 << 10 } else { 2 << 30 }
+}
 
 impl StateStore {
     /// The data keys of this node.
@@ -43,7 +46,7 @@ impl StateStore {
         };
         // Only the size is kept, because a handle would keep the snapshot's files.
         let replaced_bytes = stale_snapshot.map(|snapshot| snapshot.unshared_bytes());
-        if replaced_bytes > Some(MAX_REPLACED_BYTES) {
+        if replaced_bytes > Some(max_replaced_bytes()) {
             return Ok(Rewrite::NeedsSnapshot);
         }
         let generation = self.live().generation;

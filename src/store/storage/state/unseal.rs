@@ -24,12 +24,17 @@ use crate::storage::encryption::Rewrite;
 use crate::storage::error::StorageError;
 use crate::storage::sealing::Keyring;
 use crate::testing::failpoint::{Failpoint, reached};
+use crate::testing::small_steps;
 
 /// The number of rows that are rewritten while no log entry can be applied. They take about a millisecond.
-const ROWS_PER_WRITE: usize = if cfg!(any(test, feature = "test-util")) { 7 } else { 256 };
+fn rows_per_write() -> usize {
+    if small_steps::is_enabled() { 7 } else { 256 }
+}
 
 /// The number of such writes in one step. Their records fill about one table file.
-const WRITES_PER_STEP: usize = if cfg!(any(test, feature = "test-util")) { 3 } else { 256 };
+fn writes_per_step() -> usize {
+    if small_steps::is_enabled() { 3 } else { 256 }
+}
 
 /// The table and the key of a row.
 type Cursor = (Table, Vec<u8>);
@@ -63,7 +68,7 @@ impl StateStore {
     pub(super) fn unseal(&self, generation: &Generation, pace: &mut Pace) -> Result<Rewrite, StorageError> {
         let Some((table, first)) = generation.unsealing.0.lock().clone() else { return Ok(Rewrite::Done) };
         let (mut next, mut has_written) = (Some((table, first.clone())), false);
-        for _ in 0..WRITES_PER_STEP {
+        for _ in 0..writes_per_step() {
             let Some(cursor) = next.as_ref().filter(|cursor| cursor.0 == table) else { break };
             pace.rest_blocking();
             let rows;
@@ -83,7 +88,7 @@ impl StateStore {
         Ok(Rewrite::Progressed)
     }
 
-    /// Unseals [`ROWS_PER_WRITE`] rows. Returns how many were sealed, and the next row.
+    /// Unseals [`rows_per_write`] rows. Returns how many were sealed, and the next row.
     fn unseal_from(
         &self,
         generation: &Generation,
@@ -106,7 +111,7 @@ impl StateStore {
     }
 }
 
-/// Reads [`ROWS_PER_WRITE`] rows. Returns the plaintext of the sealed ones, and the next row.
+/// Reads [`rows_per_write`] rows. Returns the plaintext of the sealed ones, and the next row.
 fn plaintext_rows(
     generation: &Generation,
     (table, from): &Cursor,
@@ -118,7 +123,7 @@ fn plaintext_rows(
     let rows = generation.db().iterator_cf_opt(handle, options, IteratorMode::From(from, Direction::Forward));
     for (number, row) in rows.enumerate() {
         let (key, stored) = row.map_err(StorageError::rocks("read", generation.path()))?;
-        if number == ROWS_PER_WRITE {
+        if number == rows_per_write() {
             return Ok((batch, Some((*table, key.into()))));
         }
         if let Cow::Owned(plaintext) = generation.decrypted(*table, &key, &stored)? {

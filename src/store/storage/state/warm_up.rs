@@ -47,8 +47,7 @@ impl WarmUp {
         let mut steps: Vec<_> = summaries.into_iter().chain(ids).collect();
         steps.extend(files_to_open(generation, usize::try_from(max_open_files).unwrap_or(usize::MAX)));
         // Whether the node or this work finds a damaged file first must not depend on the timing of a real thread.
-        #[cfg(any(test, feature = "test-util"))]
-        while crate::testing::simulated::active()
+        while dancu_runtime::hooks::is_simulated()
             && let Some(step) = steps.pop()
         {
             steps.extend(step.take(generation));

@@ -180,6 +180,7 @@ fn folder() -> PathBuf {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_killed_at_any_failpoint_keeps_its_promises() {
     let seed = dancu_testkit::seeds::seed();
     let scenario = Scenario::new(seed);

@@ -103,6 +103,7 @@ async fn merge(registrar: &Client, random: &mut ChaCha8Rng) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an optimized binary"]
 async fn cluster_feed_of_subscriptions_mirrors_the_registry_whatever_is_killed() {
     let (mut random, mut cluster) = (ChaCha8Rng::seed_from_u64(seed()), Cluster::start(3, 0).await);
     put_feed(&cluster).await;

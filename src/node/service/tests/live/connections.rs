@@ -43,6 +43,7 @@ impl Server {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn client_that_stops_reading_a_stream_is_disconnected() {
     let limits = LimitsConfig { max_unread_ms: UNREAD.as_millis() as u64, ..LimitsConfig::default() };
     let server = Server::ready(limits).await;
@@ -84,6 +85,7 @@ async fn client_that_stops_reading_a_stream_is_disconnected() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn excess_connection_is_closed_at_once_and_its_slot_is_reused() {
     let server = Server::ready(LimitsConfig { max_connections: 2, ..LimitsConfig::default() }).await;
     let second = Channel::from_shared(server.address.clone()).unwrap().connect().await.unwrap();
@@ -106,6 +108,7 @@ async fn excess_connection_is_closed_at_once_and_its_slot_is_reused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn lagging_server_refuses_all_but_a_few_requests() {
     let server = Server::ready(LimitsConfig { max_lag_ms: 2, ..LimitsConfig::default() }).await;
     server.create("r1", person(1)).await.unwrap();

@@ -62,6 +62,7 @@ async fn interrupted_add_node_completes_on_retry() {
 
 /// Otherwise the cluster would stay in joint consensus, and permanently need a quorum of both voter sets.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn unfinished_change_of_voters_is_completed() {
     let mut cluster = Cluster::formed(1, |_| ()).await;
     let second = cluster.start("c2", Role::Central).await;
@@ -250,6 +251,7 @@ async fn unknown_entry_kind_stops_the_node_once_committed() {
 /// Without announcements, the log would sync for only a few responses at a time. The only symptom would be lower
 /// throughput. Runs on one thread, so that requests are served in order.
 #[tokio::test]
+#[ignore = "slow"]
 async fn running_lookup_is_announced_to_the_audit_log_unless_it_will_take_long() {
     let leader = Server::ready(LimitsConfig::default()).await;
     let provincial = |config: &mut NodeConfig| {

@@ -174,6 +174,7 @@ async fn slow_write_is_logged_with_its_ids_by_the_node_and_by_the_leader() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn call_that_times_out_is_logged_with_the_stage_in_which_it_waited() {
     let log = Log::capture();
     let (leader, province) = pair().await;

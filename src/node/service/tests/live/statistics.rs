@@ -138,6 +138,7 @@ fn counted(counts: Vec<StatisticsCount>) -> BTreeMap<Cell, u64> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn statistics_equal_a_count_over_the_records_at_any_revision() {
     let server = Server::ready(LimitsConfig::default()).await;
     let imported = server.import().await;

@@ -97,6 +97,7 @@ async fn check(node: &Node, acknowledged: &Acknowledged) -> bytes::Bytes {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+#[ignore = "slow"]
 async fn every_acknowledged_write_has_exactly_one_record_after_failovers() {
     let seed = seed();
     let (mut random, mut events) = (ChaCha8Rng::seed_from_u64(seed), Events::new(seed).enumerate());

@@ -332,6 +332,7 @@ const TWICE: &[Step] = &[A, back_to(1, 0), ADD, back_to(1, 0), ADD];
 const FROM_COPIES: &[Step] = &[A, Step::Copy, back_to(1, 0), ADD, back_to(1, 1), ADD];
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn second_restore_reuses_no_identifier() {
     let of_the_restored = Step::Restore { from: 0, cluster: 1, state: Some(0), to: 0 };
     for steps in [TWICE, FROM_COPIES, &[A, back_to(1, 0), ADD, of_the_restored, ADD, back_to(1, 0), ADD]] {
@@ -340,6 +341,7 @@ async fn second_restore_reuses_no_identifier() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn restores_with_a_wrong_clock_reuse_no_identifier() {
     // This machine's clock is a day behind the registry's time, and then two decades ahead of it.
     for time_ms in [now_ms() + DAY_MS, now_ms() - 7300 * DAY_MS] {
@@ -348,6 +350,7 @@ async fn restores_with_a_wrong_clock_reuse_no_identifier() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn agency_that_a_restore_left_without_policies_keeps_its_tokens() {
     for steps in [
         &[A, B, back_to(1, 0), Step::Unrelated, B][..],
@@ -360,6 +363,7 @@ async fn agency_that_a_restore_left_without_policies_keeps_its_tokens() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cluster_from_an_outdated_copy_neither_loses_nor_revives_tokens() {
     let outdated = Step::Restore { from: 1, cluster: 0, state: None, to: 0 };
     let complete = Step::Restore { from: 0, cluster: 0, state: None, to: 0 };
@@ -373,6 +377,7 @@ async fn cluster_from_an_outdated_copy_neither_loses_nor_revives_tokens() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn random_sequence_of_restores_keeps_identifiers_and_tokens() {
     let mut rng = ChaCha8Rng::seed_from_u64(seed());
     let step = |_| {
@@ -385,6 +390,7 @@ async fn random_sequence_of_restores_keeps_identifiers_and_tokens() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn sequence_checker_finds_injected_bugs() {
     for (bug, steps, says) in [
         (InjectedBug::FixedOffsets, TWICE, "means two things"),

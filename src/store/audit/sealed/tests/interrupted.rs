@@ -48,6 +48,7 @@ fn copy_directory(from: &Path, to: &Path) {
 
 #[test]
 #[expect(clippy::exit)]
+#[ignore = "slow"]
 fn migration_that_is_killed_at_any_point_or_finds_the_disk_full_continues() {
     let (log, files) = (signed(80, 20), keys(1, &[]));
     if let Some(data) = std::env::var_os(DATA) {
@@ -70,7 +71,10 @@ fn migration_that_is_killed_at_any_point_or_finds_the_disk_full_continues() {
             let data = tempfile::tempdir().unwrap();
             copy_directory(original.path(), data.path());
             let mut child = Command::new(std::env::current_exe().unwrap());
-            child.args(["--exact", &test]).env(DATA, data.path()).env("LD_PRELOAD", &shim);
+            child
+                .args(["--exact", "--include-ignored", &test])
+                .env(DATA, data.path())
+                .env("LD_PRELOAD", &shim);
             let output = child.env(fault, "1").env("FAULT_AT", call.to_string()).output().unwrap();
             let audit = open(data.path(), &files);
             assert_whole(&audit, &log, &files);

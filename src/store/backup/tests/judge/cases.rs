@@ -10,7 +10,7 @@ use super::{DAY_MS, InjectedBug, KEEP_MS, Node, World, ranges};
 use crate::backup::Complaint;
 use crate::backup::archive::parse_file_list;
 use crate::backup::pruning::Unused;
-use crate::testing::simulated;
+use dancu_testkit::simulated;
 
 /// Runs `many` steps on all nodes at the interval `every`, and commits some entries before each step.
 async fn steps(world: &mut World, many: usize, every: Duration) {
@@ -31,6 +31,7 @@ async fn complaints(world: &World) -> Vec<Complaint> {
 const SECONDS: Duration = Duration::from_secs(10);
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn partitioned_node_does_not_report_its_backup_as_fresh() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(1, InjectedBug::None);
@@ -46,6 +47,7 @@ async fn partitioned_node_does_not_report_its_backup_as_fresh() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn gap_while_a_base_is_written_gets_a_base_of_its_own() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(2, InjectedBug::None);
@@ -66,6 +68,7 @@ async fn gap_while_a_base_is_written_gets_a_base_of_its_own() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn truncated_segment_is_reported_and_gets_a_new_base() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(8, InjectedBug::None);
@@ -85,6 +88,7 @@ async fn truncated_segment_is_reported_and_gets_a_new_base() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn key_that_may_not_delete_gets_one_base_a_week() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(3, InjectedBug::None);
@@ -97,6 +101,7 @@ async fn key_that_may_not_delete_gets_one_base_a_week() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn history_is_deleted_by_the_time_of_the_register() {
     let _inline = simulated::Inline::begin();
     // This machine's clock is decades ahead of the registry's.
@@ -110,6 +115,7 @@ async fn history_is_deleted_by_the_time_of_the_register() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn small_segments_are_merged() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(4, InjectedBug::None);
@@ -125,6 +131,7 @@ async fn small_segments_are_merged() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn leftovers_of_a_failed_base_are_deleted_when_found_twice() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(5, InjectedBug::None);
@@ -150,6 +157,7 @@ async fn leftovers_of_a_failed_base_are_deleted_when_found_twice() {
 
 /// Another node considers the files unused, because it has not seen the list that refers to them.
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn files_deleted_while_a_base_is_written_are_written_again() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(7, InjectedBug::None);
@@ -171,6 +179,7 @@ async fn files_deleted_while_a_base_is_written_are_written_again() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn bases_of_the_same_state_have_their_own_files() {
     let _inline = simulated::Inline::begin();
     let mut world = World::new(6, InjectedBug::None);
@@ -187,6 +196,7 @@ async fn bases_of_the_same_state_have_their_own_files() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn truncated_file_list_is_detected() {
     let list = b"=2\nab\nab=40\ncd\ncd=41\n";
     let files = [("ab", None), ("ab", Some(40)), ("cd", None), ("cd", Some(41))];

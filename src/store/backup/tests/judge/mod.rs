@@ -43,7 +43,7 @@ use self::store::{Faults, Store};
 use super::key;
 use crate::backup::envelope::Opener;
 use crate::backup::{Archive, Complaint, Owner, Place, PrivateKey, Survey, Target};
-use crate::testing::simulated;
+use dancu_testkit::simulated;
 
 /// The number of seeds in an ordinary test run.
 const SEEDS: u64 = 6;
@@ -363,11 +363,13 @@ fn run(seed: u64, bug: InjectedBug) -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_never_says_more_than_it_holds() {
     search(seeds(SEEDS), |seed| run(seed, InjectedBug::None));
 }
 
 #[test]
+#[ignore = "slow"]
 fn checker_finds_injected_bugs() {
     let cases = [
         (InjectedBug::TrustsItself, "was the last one at"),

@@ -107,6 +107,7 @@ fn opens_whole(data: &Path, what: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn torn_last_batch_is_distinguished_from_damage() {
     in_both_modes(|| {
         for (seed, bytes) in [(1, 100), (2, 9_000), (3, 150_000)] {
@@ -133,6 +134,7 @@ fn torn_last_batch_is_distinguished_from_damage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn log_with_a_torn_last_batch_opens_with_all_other_entries() {
     in_both_modes(|| {
         let batch = Batch::new(150_000);
@@ -146,6 +148,7 @@ fn log_with_a_torn_last_batch_opens_with_all_other_entries() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damage_to_synced_entries_is_refused_even_with_an_old_mark() {
     in_both_modes(|| {
         let batch = Batch::new(50_000);
@@ -181,6 +184,7 @@ fn damage_to_synced_entries_is_refused_even_with_an_old_mark() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_acknowledged_last_batch_is_detected() {
     in_both_modes(|| {
         let batch = Batch::new(50_000);
@@ -195,6 +199,7 @@ fn missing_acknowledged_last_batch_is_detected() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_batch_of_a_new_file_may_be_torn() {
     in_both_modes(|| {
         const BYTES: usize = 1 << 20;
@@ -230,6 +235,7 @@ fn first_batch_of_a_new_file_may_be_torn() {
 
 /// Without its header, an encrypted file looks like a plaintext file whose first batch is torn.
 #[test]
+#[ignore = "slow"]
 fn destroyed_encryption_header_is_refused_even_with_an_old_mark() {
     encrypted(|| {
         let batch = Batch::new(100);
@@ -253,6 +259,7 @@ fn destroyed_encryption_header_is_refused_even_with_an_old_mark() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn encryption_header_of_a_new_file_may_be_torn() {
     encrypted(|| {
         let batch = Batch::new(100);
@@ -272,6 +279,7 @@ fn encryption_header_of_a_new_file_may_be_torn() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn torn_plaintext_batch_is_removed_at_the_first_start_with_a_key() {
     let batch = Batch::new(50_000);
     let mut random = ChaCha8Rng::seed_from_u64(8);

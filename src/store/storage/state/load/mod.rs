@@ -34,7 +34,6 @@
 mod author;
 mod conflicts;
 mod keys;
-#[cfg(any(test, feature = "test-util"))]
 mod listing;
 mod merge;
 mod part;
@@ -53,7 +52,6 @@ use crate::storage::files;
 
 pub use self::author::Author;
 pub use self::conflicts::{Building, Decided};
-#[cfg(any(test, feature = "test-util"))]
 pub use self::listing::{Listing, listing};
 pub use self::merge::Merged;
 pub use self::part::{Done, Note, Part};

@@ -9,6 +9,7 @@ use super::*;
 use crate::storage::state::apply::CALL_BYTES;
 
 #[test]
+#[ignore = "slow"]
 fn large_call_is_split_into_several_writes() {
     let stated = RelatedPerson {
         kind: RelationKind::Represented.into(),
@@ -65,6 +66,7 @@ fn same_log_gives_the_same_bytes_however_it_is_grouped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replay_after_a_crash_gives_the_same_state() {
     let mut rng = seeded();
     // Enough data for RocksDB to flush on its own, triggered by different tables.

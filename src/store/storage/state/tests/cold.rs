@@ -129,7 +129,7 @@ fn entry_is_applied_at_once_only_after_its_records_were_prefetched() {
     let disk = cold(disk);
     let (attempt, blocks) = counting_reads(|| disk.store.apply_at_once(&entries));
     assert_eq!((attempt.unwrap(), blocks), (None, 0));
-    let _inline = crate::testing::simulated::Inline::begin();
+    let _inline = dancu_testkit::simulated::Inline::begin();
     disk.store.prefetch_replaced(&changes);
     assert!(disk.store.apply_at_once(&entries).unwrap().expect("all rows are in memory")[0].took_effect);
     assert_eq!(given(&found(&disk.store.view(), &by_uid(150))), "Bình");

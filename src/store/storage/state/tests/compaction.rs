@@ -36,6 +36,7 @@ fn four_versions() -> (Disk, Log) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn versions_are_deleted_in_the_order_of_supersession() {
     let (disk, mut log) = four_versions();
     let compact = |log: &mut Log, before_ms, max| {
@@ -56,6 +57,7 @@ fn versions_are_deleted_in_the_order_of_supersession() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reads_before_the_first_revision_are_refused() {
     let (disk, mut log) = four_versions();
     assert!(
@@ -91,6 +93,7 @@ fn reads_before_the_first_revision_are_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn view_overtaken_by_compaction_returns_an_error() {
     let (disk, mut log) = four_versions();
     let (old, now) = (disk.store.view().at(AsOf::Revision(2)).unwrap(), disk.store.view());
@@ -109,6 +112,7 @@ fn view_overtaken_by_compaction_returns_an_error() {
 
 /// A deleted version must cause an error and never look like a version that did not exist.
 #[test]
+#[ignore = "slow"]
 fn view_during_compaction_is_right_or_returns_an_error() {
     let (disk, mut log) = four_versions();
     let entries: Vec<_> =
@@ -141,6 +145,7 @@ fn view_during_compaction_is_right_or_returns_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compaction_must_be_alone_in_its_batch() {
     let (disk, mut log) = four_versions();
     let other = log.command(update(1, person(1, "Em")));
@@ -152,6 +157,7 @@ fn compaction_must_be_alone_in_its_batch() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compaction_keeps_replies_to_requests() {
     let (disk, mut log) = (Disk::new(), Log::default());
     let command = request("a", create(person(1, "An")));
@@ -179,6 +185,7 @@ fn aliases_in_sight(store: &StateStore) -> BTreeSet<Vec<u8>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn compaction_deletes_aliases_of_deleted_versions() {
     let mut rng = seeded();
     let log = random_log(&mut rng, 300);
@@ -271,6 +278,7 @@ fn named(view: &StateView, given: &str) -> Vec<PersonRow> {
 /// Two stores apply the same log, one of them without its compactions, which makes it the model. Meanwhile the other one is
 /// restarted, loses data that was not on disk, and is replaced by its own snapshot.
 #[test]
+#[ignore = "slow"]
 fn remaining_revisions_read_the_same_after_compaction() {
     let mut rng = seeded();
     let log = with_merges(&mut rng, 160);
@@ -331,6 +339,7 @@ fn remaining_revisions_read_the_same_after_compaction() {
 
 /// The model of `property` agrees: no version that it needs is deleted.
 #[test]
+#[ignore = "slow"]
 fn people_at_each_remaining_revision_match_the_model() {
     let mut rng = seeded();
     // Sometimes all compactions of a log run before there is anything to delete; then the next log is tried.

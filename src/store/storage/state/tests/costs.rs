@@ -9,7 +9,7 @@ use super::super::{Commands, Decider, Making};
 use super::*;
 use crate::storage::log::LogEntry;
 use crate::testing::counts::{self, Counts};
-use crate::testing::simulated::Inline;
+use dancu_testkit::simulated::Inline;
 
 /// The writes in an entry.
 const WRITES: usize = 64;

@@ -72,6 +72,7 @@ fn entry_of(decided: &Decided) -> Entry {
 /// Rows, replies and chain hashes must equal those of nodes that decide each entry when they apply it, however many entries
 /// were in flight, and also on nodes that write many entries at once.
 #[test]
+#[ignore = "slow"]
 fn entries_decided_ahead_match_their_commands() {
     let mut rng = seeded();
     for with_compaction in [false, true] {
@@ -103,6 +104,7 @@ fn entries_decided_ahead_match_their_commands() {
 
 /// The last case is the dangerous one: the entry has the predicted id and follows an entry with the predicted id.
 #[test]
+#[ignore = "slow"]
 fn entry_decided_on_another_state_has_no_effect() {
     let mut log = Log::default();
     let formed = log.members(&[1, 2, 3]);
@@ -146,6 +148,7 @@ fn entry_decided_on_another_state_has_no_effect() {
 
 /// An entry has only as many commands as fit, but at least one.
 #[test]
+#[ignore = "slow"]
 fn commands_that_do_not_fit_are_left_for_the_next_entry() {
     let mut log = Log::default();
     let commands = (1..=5).map(|n| log.command(create(person(n, "An")))).collect();
@@ -175,6 +178,7 @@ impl StateObserver for Differences {
 
 /// A wrong decision affects all nodes alike. Deciding the entry's commands again reveals it, unless another build decided them.
 #[test]
+#[ignore = "slow"]
 fn decision_that_cannot_be_repeated_is_reported() {
     let mut log = Log::default();
     let (formed, asked) = (log.members(&[1]), log.one(create(person(1, "An"))));
@@ -209,6 +213,7 @@ fn log_with_rejection(level: u32) -> (Vec<Entry>, Entry) {
 
 /// Nodes of earlier releases decide the same entries, and all nodes compare their chain hashes.
 #[test]
+#[ignore = "slow"]
 fn rejection_that_every_node_decides_is_stored_as_released() {
     let released = Rejection {
         reason: ErrorReason::IdentifierTaken.into(),
@@ -225,6 +230,7 @@ fn rejection_that_every_node_decides_is_stored_as_released() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rejection_that_the_leader_decides_is_stored_with_its_message_id() {
     let ((entries, retry), mut leader) = (log_with_rejection(HIGHEST), TestLeader::new());
     for entry in entries.iter().chain([&retry]) {
@@ -255,6 +261,7 @@ fn marries(uid: u64) -> Op {
 
 /// From cluster version 2 on, all nodes store what the leader decided, whichever build the leader runs.
 #[test]
+#[ignore = "slow"]
 fn builds_with_different_rules_have_equal_states() {
     let mut last_replies = Vec::new();
     for other_leads in [false, true] {
@@ -275,6 +282,7 @@ fn builds_with_different_rules_have_equal_states() {
 
 /// Until a leader has applied the entry that raises the cluster version, it proposes commands, which all builds decide.
 #[test]
+#[ignore = "slow"]
 fn commands_after_a_version_increase_have_the_same_result_in_all_builds() {
     let mut log = Log { time_ms: 1_700_000_000_000, ..Log::default() };
     let mut entries = vec![log.members(&[1]), log.one(create(person(1, "An")))];

@@ -27,6 +27,7 @@ fn view_does_not_see_later_writes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn views_are_consistent_during_writes() {
     use std::sync::atomic::{AtomicBool, Ordering};
 

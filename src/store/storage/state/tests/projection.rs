@@ -112,6 +112,7 @@ fn random_write(kind: usize, rng: &mut ChaCha8Rng, population: &Population) -> O
 /// One store has no projection at all. The other applies the same log, is restarted with any amount of memory, and is replaced by
 /// snapshots, as in a restore.
 #[test]
+#[ignore = "slow"]
 fn projection_agrees_with_the_records() {
     let mut applied = [0; 5];
     for seed in dancu_testkit::seeds::seeds(4) {

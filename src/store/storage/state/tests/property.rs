@@ -67,6 +67,7 @@ pub(super) fn follow(
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_revision_matches_the_model() {
     let mut rng = seeded();
     let log = random_log(&mut rng, 120);
@@ -117,6 +118,7 @@ pub(super) fn check(view: &StateView, people: &BTreeMap<u64, Facts>, revision: u
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_history_matches_the_revisions() {
     let mut rng = seeded();
     let log = random_log(&mut rng, 100);

@@ -6,7 +6,7 @@ use dancu_proto::registry::{Address, ResidenceKind, UnitEdition};
 
 use super::*;
 use crate::testing::counts;
-use crate::testing::simulated::Inline;
+use dancu_testkit::simulated::Inline;
 
 const COMMUNES: [&str; 3] = ["00004", "00070", "00008"];
 

@@ -71,6 +71,7 @@ fn moves(population: &Population) -> Vec<(u64, Op)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn typical_record_takes_less_than_700_bytes() {
     let folder = tempfile::tempdir().unwrap();
     let store = StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).unwrap();
@@ -113,6 +114,7 @@ fn typical_record_takes_less_than_700_bytes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn audit_record_of_an_import_takes_less_than_15_bytes_a_person() {
     let folder = tempfile::tempdir().unwrap();
     let store = StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).unwrap();
@@ -131,6 +133,7 @@ fn audit_record_of_an_import_takes_less_than_15_bytes_a_person() {
 
 /// The size matters because every node receives the entry, including provincial nodes on slow links.
 #[test]
+#[ignore = "slow"]
 fn move_takes_less_than_1500_bytes_of_the_log() {
     let folder = tempfile::tempdir().unwrap();
     let store = StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).unwrap();

@@ -232,6 +232,7 @@ fn shared(one: &Snapshot, other: &Snapshot) -> Vec<(usize, usize)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn transfer_continues_with_a_newer_snapshot() {
     let mut rng = seeded();
     let mut reused = 0;

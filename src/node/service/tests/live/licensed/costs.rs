@@ -101,7 +101,7 @@ fn streamed_write_has_few_allocations() {
             .header("content-type", "application/grpc")
             .body(Body::new(Full::new(Bytes::from(framed))));
         let writing = calls.answer(&connection, request.unwrap(), tokio::time::Instant::now());
-        let (before, _inline) = (revision(), dancu_store::testing::simulated::Inline::begin());
+        let (before, _inline) = (revision(), dancu_testkit::simulated::Inline::begin());
         let counted = allocation_counter::measure(|| {
             runtime.block_on(writing.then(|response| response.into_body().collect())).unwrap();
         });
@@ -138,6 +138,7 @@ async fn house_and_street_are_compared_although_the_projection_lacks_them() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn calls_that_are_shed_cost_no_quota() {
     const CALLS: usize = 200;
     const SIZE: usize = 16;

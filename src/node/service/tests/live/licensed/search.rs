@@ -18,6 +18,7 @@
 //! responses may also differ in the standing. `secrets` tests who gets the standing, and also covers former values and tokens.
 //! `protected` covers the data of protected people, and `outsiders` that of people from another commune.
 
+mod injected_bugs;
 mod outsiders;
 mod protected;
 mod requests;
@@ -25,7 +26,6 @@ mod secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use dancu_defects::Defect;
 use dancu_domain::matching;
 use dancu_domain::population::{PEOPLE, Population};
 use dancu_domain::statistics::FIELDS;
@@ -554,6 +554,7 @@ async fn change(server: &Server, uid: u64, person: Person, path: &str) -> Result
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn licence_tells_no_field_that_it_does_not_name() {
     let seeds = seeds(SEEDS);
     let (first, many) = (seeds.start, seeds.end - seeds.start);
@@ -587,25 +588,5 @@ async fn licence_tells_no_field_that_it_does_not_name() {
     }
     for server in registers.servers {
         server.shutdown().await;
-    }
-}
-
-/// Runs each injected bug in a separate process, because a process can have only one.
-#[test]
-fn search_finds_seeded_defects() {
-    let of_fields = [Defect::ReasonsForAll, Defect::FiguresOfAnyMoment];
-    let of_secrets =
-        [Defect::HistoryForAll, Defect::StandingForAll, Defect::TokenOnMismatch, Defect::TokenOfSurvivor];
-    let of_fields = of_fields.map(|defect| (defect, "licence_tells_no_field_that_it_does_not_name"));
-    let of_secrets = of_secrets
-        .map(|defect| (defect, "secrets::licence_tells_no_past_standing_or_token_that_it_does_not_cover"));
-    let of_protections = [Defect::UnveiledPast, Defect::UnveiledHousehold, Defect::UnveiledResidents]
-        .map(|defect| (defect, "protected::licence_tells_no_protected_data_without_the_right"));
-    for (defect, test) in of_fields.into_iter().chain(of_secrets).chain(of_protections) {
-        let mut search = std::process::Command::new(std::env::current_exe().unwrap());
-        search.args([&format!("service::tests::live::licensed::search::{test}"), "--exact"]);
-        let found = search.env("DANCU_DEFECT", defect.name()).env_remove("DANCU_SEED").output().unwrap();
-        let printed = String::from_utf8_lossy(&found.stdout);
-        assert!(printed.contains(" tells it: ") && !found.status.success(), "{defect:?}: {printed}");
     }
 }

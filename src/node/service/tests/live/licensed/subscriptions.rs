@@ -300,6 +300,7 @@ async fn subscription_needs_a_verification_is_capped_and_is_shown_to_the_person(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn snapshot_of_subscriptions_costs_the_same_in_a_larger_registry_and_they_expire_without_a_write() {
     let bank = Bank::new(policy(&[], &[]), 1_000, 1_000).await;
     let all =

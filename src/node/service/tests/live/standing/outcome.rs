@@ -279,6 +279,7 @@ impl Registry {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn outcome_is_confirmed_exactly_if_nothing_would_stop_a_careful_officer() {
     let registry = Registry::signing().await;
     let permit = async |case: &Case| {

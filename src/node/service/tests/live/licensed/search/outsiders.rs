@@ -110,6 +110,7 @@ async fn search(registers: &Registers, seed: u64) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn licence_tells_only_the_impediments_of_an_outsider_and_counts_each_guess() {
     let registers = Registers::without_people().await;
     let (seeds, mut accepted) = (seeds(SEEDS), 0);

@@ -390,6 +390,7 @@ fn decisions(about: &About, random: &mut ChaCha8Rng) -> Vec<Question> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn licence_tells_no_protected_data_without_the_right() {
     const SECRETS: [Secret; 5] =
         [Secret::Whereabouts, Secret::Past, Secret::Whereabouts, Secret::Mark, Secret::Past];

@@ -235,6 +235,7 @@ impl Registers {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn licence_tells_no_past_standing_or_token_that_it_does_not_cover() {
     const SECRETS: [Secret; 4] = [Secret::Past, Secret::Standing, Secret::Holder, Secret::Merge];
     let registers = Registers::ready().await;

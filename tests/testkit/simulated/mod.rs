@@ -1,5 +1,5 @@
 //! Simulated replacements for the network, for the duration of the Raft log's disk syncs, and for random numbers. The
-//! simulation tests in `src/node/simulation` use them, and otherwise run the code of a real node. They exist only in unit tests.
+//! simulation tests in `src/node/simulation` use them, and otherwise run the code of a real node.
 
 mod network;
 
@@ -11,18 +11,21 @@ use std::path::Path;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
+use dancu_runtime::hooks;
 use dancu_runtime::machine::Simulation;
 use rand::{Rng, RngExt as _, SeedableRng, TryRng};
 use rand_chacha::ChaCha8Rng;
 
 pub use self::network::{Effect, LinkFault, PATHS, Stream, connect_lazy, incoming, set_link_faults};
 
-const SIMULATION: Simulation =
-    Simulation { active, blocks, since_epoch: turmoil::since_epoch, elapsed, connect_lazy };
+const SIMULATION: Simulation = Simulation { active, blocks, since_epoch, elapsed, connect_lazy };
 
 thread_local! {
     /// The random number generator of this thread's simulation. Outside a simulation it is seeded by the system.
     static RANDOM: RefCell<ChaCha8Rng> = RefCell::new(ChaCha8Rng::from_rng(&mut system()));
+    /// Whether this thread may run a simulation. The hooks do not query turmoil on other threads, where each query allocates an
+    /// error, and would disturb the tests that count allocations.
+    static IS_SEEDED: Cell<bool> = const { Cell::new(false) };
     /// Whether blocking work runs inline on this thread even outside a simulation.
     static INLINE: Cell<bool> = const { Cell::new(false) };
     /// The active gray failures, by host name.
@@ -62,7 +65,11 @@ fn system() -> impl Rng {
 
 /// Whether the caller is part of a simulation.
 pub fn active() -> bool {
-    turmoil::in_simulation()
+    IS_SEEDED.get() && turmoil::in_simulation()
+}
+
+fn since_epoch() -> Option<Duration> {
+    if IS_SEEDED.get() { turmoil::since_epoch() } else { None }
 }
 
 /// The time of this thread's simulation. Outside its hosts, the last time that a host saw.
@@ -70,7 +77,9 @@ pub fn elapsed() -> Option<Duration> {
     thread_local! {
         static SEEN: Cell<Option<Duration>> = const { Cell::new(None) };
     }
-    if let Some(now) = turmoil::sim_elapsed() {
+    if IS_SEEDED.get()
+        && let Some(now) = turmoil::sim_elapsed()
+    {
         SEEN.set(Some(now));
     }
     SEEN.get()
@@ -78,7 +87,10 @@ pub fn elapsed() -> Option<Duration> {
 
 /// Installs the simulation, and seeds the random numbers of this thread, including those of the system.
 pub fn seed(seed: u64) {
+    dancu_defects::require_hooks();
     SIMULATION.install();
+    hooks::set_sync_delay(|log| Box::pin(sync(log)));
+    IS_SEEDED.set(true);
     seeded_entropy::seed(seed);
     RANDOM.set(ChaCha8Rng::seed_from_u64(seed));
 }
@@ -119,7 +131,7 @@ fn poll_without(host: &str, gray_fault: GrayFault, context: &Context<'_>) -> Pol
 }
 
 /// Waits for as long as an fsync of the log in this directory takes. A host's data directory is named after the host.
-pub async fn sync(log: &Path) {
+async fn sync(log: &Path) {
     let host = log.parent().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
     let delay = |gray_fault| if let GrayFault::SlowDisk(delay) = gray_fault { delay } else { Duration::ZERO };
     tokio::time::sleep(sync_time() + gray_faults(&host).into_iter().map(delay).sum::<Duration>()).await;
