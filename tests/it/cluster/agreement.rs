@@ -20,11 +20,11 @@ use crate::cluster::snapshot::short_log;
 #[ignore = "slow"]
 async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
     let mut cluster = Cluster::start(3, 0).await;
-    let mut acks = Vec::new();
+    let mut expected = Vec::new();
     for (round, wrong) in [Wrong::ReusedUid, Wrong::Hash].into_iter().enumerate() {
         let load = cluster.load(2);
         assert!(load.advance(50, TIMEOUT).await, "nothing is written before {wrong:?}");
-        acks.extend(load.stop().await.unwrap());
+        expected.extend(load.stop().await.unwrap().iter().map(Ack::expected));
         for node in 0..3 {
             // After a clean stop the whole state is on disk, so it is not replayed from the log.
             cluster.node(node).stop(TIMEOUT).unwrap();
@@ -35,11 +35,14 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
             cluster.node(node).start().unwrap();
             cluster.node(node).wait_serving(TIMEOUT).unwrap();
         }
+        let person = citizen(7_000_000 + u32::try_from(round).unwrap());
+        let write = create(&format!("{wrong:?}"), person.clone());
+        let mut registry = api::registry(&cluster.fleet.nodes[other].client_address());
+        let mut may_take_effect = false;
         let reason = eventually("the reason for a refusal", TIMEOUT, async || {
-            let mut registry = api::registry(&cluster.fleet.nodes[other].client_address());
-            let asked = create(&format!("{wrong:?}"), citizen(7_000_000 + u32::try_from(round).unwrap()));
-            let refused = registry.create_person(within(Duration::from_secs(3), asked)).await;
+            let refused = registry.create_person(within(Duration::from_secs(3), write.clone())).await;
             let text = refused.expect_err("nothing can be acknowledged").message().to_owned();
+            may_take_effect |= !text.contains("was applied");
             text.contains("no majority shows which one is right").then_some(text)
         })
         .await;
@@ -69,7 +72,12 @@ async fn cluster_agreement_node_with_a_wrong_state_acknowledges_nothing() {
         let added = cluster.status(victim).await.member.unwrap().node_id;
         eventually("the new node to vote", TIMEOUT, async || cluster.only(other).promote(added).await.ok())
             .await;
-        cluster.holds_acks(&acks).await;
+        // A leader can append the write before it notices the difference. A retry settles the outcome.
+        if may_take_effect {
+            eventually("the retry", TIMEOUT, async || registry.create_person(write.clone()).await.ok()).await;
+            expected.push((api::by_id(&person.personal_id), person));
+        }
+        cluster.holds_exactly(&expected).await;
     }
 }
 
