@@ -77,6 +77,8 @@ pub enum Defect {
     CommitFromMark,
     /// Like `CommitFromMark`, but the receiver drops the request if that entry is from a later leader.
     CommitFromEarlierMark,
+    /// A node passes a read index to Raft as a heartbeat of the leader.
+    SyntheticHeartbeat,
     /// A revision that a recovery has lost counts as reached.
     LostRevisionExists,
     /// A response does not wait until its audit record is durable.

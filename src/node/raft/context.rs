@@ -14,6 +14,7 @@ use crate::raft::fault::Fault;
 use crate::raft::history::ReceivedCommit;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::client::PeerCalls;
+use crate::raft::peer::commit_piggyback::ReadIndexes;
 use crate::raft::peer::compression::Compressor;
 use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::stall::Stalls;
@@ -39,6 +40,8 @@ pub struct Parts {
     pub heard: ReceivedCommit,
     /// The highest commit index sent to other nodes.
     pub advertised: AdvertisedCommit,
+    /// The read indexes for which other nodes wait.
+    pub(super) read_indexes: ReadIndexes,
     /// The lagging nodes that this node, as the leader, is bringing up to date.
     pub catching_up: CatchingUp,
     /// How much bulk work may be in flight.

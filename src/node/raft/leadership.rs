@@ -204,7 +204,7 @@ impl Context {
         if self.raft.server_metrics().borrow_watched().state != ServerState::Leader {
             return None;
         }
-        // A voter that receives a read index treats it as a heartbeat, which would delay the election of a successor.
+        // A voter of release 0.6.0 or earlier treats a read index as a heartbeat, and would not elect a successor.
         if self.stalls.is_yielding() {
             return None;
         }

@@ -70,9 +70,10 @@
 //!
 //! # Departures from openraft
 //!
-//! **This layer may delay or drop Raft's messages, but never strengthens them.** Raft tolerates any delay or loss. It does not
-//! tolerate a vote paired with a value that was read later, because the node may have been deposed in between. The simulation
-//! checks this rule on every message (`simulation/invariants/messages.rs`).
+//! **This layer may delay or drop Raft's messages, but never strengthens or invents them.** Raft tolerates any
+//! delay or loss. It does not tolerate a vote paired with a value that was read later, because the node may
+//! have been deposed in between. An invented message renews a lease, and can keep a useless leader in office.
+//! The simulation checks every message (`simulation/invariants/messages.rs`).
 //!
 //! | where | departure | why it is safe |
 //! |---|---|---|
@@ -84,7 +85,6 @@
 //! | `trust` | Requests from a node that is not known to vote, and a learner's higher vote, are dropped. | Loss. |
 //! | `peer::snapshot` | An interrupted transfer resumes. | It keeps its original vote and snapshot, which has only committed entries. |
 //! | `peer::server` | The leader that authorized a leadership transfer is inferred from the term. | It only lifts a lease, which affects timing alone. |
-//! | `read_index` | A read index reaches Raft as a synthetic heartbeat. | The vote is derived from the entry's id, so the entry is in that leader's log, and that leader reported it as committed. |
 //! | `leadership`, `quorum_read` | ReadIndex rounds bypass Raft. | Quorums intersect; both files have the proof. The read index is sampled before the vote. |
 //! | `barrier`, `age` | Reads wait for the state machine directly. | They wait for a log id, which identifies all entries up to it. |
 //! | `timers`, `stall` | Our timers start heartbeats and elections, and a leader may stay silent. | Timing only. |

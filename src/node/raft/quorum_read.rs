@@ -185,7 +185,7 @@ impl Context {
                             if leader == Some(voter) && is_alike && leader_must_count(&answer, known) {
                                 return self.ask_leader(voter).await;
                             }
-                            answer.read_index.iter().for_each(|index| self.learn_commit(index));
+                            answer.read_index.iter().for_each(|index| self.record_read_index(index));
                             answers.0.insert(voter, Answer { response: answer, is_alike });
                         }
                         true

@@ -8,6 +8,7 @@
 
 use std::time::Duration;
 
+use dancu_defects::{self as defect, Defect};
 use dancu_proto::peer::ReadIndexRequest;
 use dancu_proto::store::{LogId, Vote};
 use futures::FutureExt;
@@ -15,8 +16,6 @@ use openraft::raft::AppendEntriesRequest;
 use tokio::time::timeout;
 
 use crate::raft::context::Context;
-#[cfg(test)]
-use crate::raft::hooks;
 use crate::raft::{convert, leader};
 
 /// Timeout for one ReadIndex round.
@@ -57,7 +56,7 @@ impl Context {
                 if let Some(mark) = &response.state {
                     self.agreement.compare(&self.raft, leader, mark);
                 }
-                response.committed.inspect(|committed| self.learn_commit(committed))
+                response.committed.inspect(|committed| self.record_read_index(committed))
             }
             Ok(Err(status)) => {
                 tracing::debug!(leader, code = ?status.code(), "the leader did not confirm a read index");
@@ -75,14 +74,18 @@ impl Context {
         );
     }
 
-    /// Passes a commit index to Raft in a synthetic heartbeat, because the leader may hold back its own message until it has
-    /// entries to send (`peer::commit_piggyback`). The entry's id identifies the leader that proposed it. If this node follows a
-    /// different leader, it does nothing, and must first hear from the entry's leader.
-    pub(super) fn learn_commit(&self, committed: &LogId) {
-        if self.applied() >= Some(committed.index) {
-            return;
-        }
+    /// Records that a leader has reported an entry as committed. Raft learns of it only from that leader's own
+    /// requests, which the leader sends without delay for a waiting read (`peer::commit_piggyback`).
+    pub(super) fn record_read_index(&self, committed: &LogId) {
         self.heard.record(committed.index);
+        if defect::has(Defect::SyntheticHeartbeat) && self.applied() < Some(committed.index) {
+            self.inject_heartbeat(committed);
+        }
+    }
+
+    /// The injected bug [`Defect::SyntheticHeartbeat`]. The heartbeat renews the leader's lease at this node,
+    /// which then keeps a leader in office that can no longer call anyone.
+    fn inject_heartbeat(&self, committed: &LogId) {
         let vote = Vote { term: committed.term, node_id: committed.leader_id, committed: true };
         if vote.node_id == *self.raft.node_id() || self.log.vote() != Some(vote) {
             return;
@@ -93,10 +96,6 @@ impl Context {
             entries: Vec::new(),
             leader_commit: Some(convert::raft_log_id(committed)),
         };
-        #[cfg(test)]
-        hooks::message(self, || hooks::Message::Received((&heartbeat).into()));
-        // The response is not needed. If Raft's queue is full, nothing is lost, because the leader's next request carries the same
-        // index.
         let _asked = self.raft.append_entries(heartbeat).now_or_never();
     }
 }

@@ -36,6 +36,7 @@ use crate::raft::log_storage::LogStorage;
 use crate::raft::node::StartError;
 use crate::raft::peer::channel::Me;
 use crate::raft::peer::client::PeerCalls;
+use crate::raft::peer::commit_piggyback::ReadIndexes;
 use crate::raft::peer::compression::Compressor;
 use crate::raft::peer::forward::Class;
 use crate::raft::peer::network::NetworkFactory;
@@ -179,6 +180,7 @@ impl Replica {
             fault,
             heard: ReceivedCommit::default(),
             advertised: AdvertisedCommit::default(),
+            read_indexes: ReadIndexes::default(),
             catching_up: CatchingUp::default(),
             credit: Credit::default(),
             followers: Followers::new(config.raft.min_bulk_kb_per_second << 10),

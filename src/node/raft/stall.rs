@@ -7,7 +7,8 @@
 //! - **Disk.** An operation on the Raft log, the database or the audit log does not complete. As in CockroachDB, an operation is
 //!   timed while it is still in progress. If the other voters' disks are fast, consecutive slow log writes count as one long
 //!   wait.
-//! - **Commit.** The next entry in the leader's log is not being committed. The leader reports this wait to the other nodes.
+//! - **Commit.** The next entry in the leader's log is not being committed, or the leader keeps rejecting writes
+//!   because a quorum responds too slowly to renew its lease. The leader reports this wait to the other nodes.
 //! - **Inbound.** Calls from other nodes do not arrive. A leader expects calls from a quorum, and any other node expects calls
 //!   from the leader.
 //! - **Leader.** No leader responds to this node.
@@ -41,12 +42,15 @@ use dancu_proto::cluster::{Stall, StallCause};
 use dancu_proto::peer::ConfirmResponse;
 use dancu_runtime::activity;
 use dancu_runtime::metrics::StallLabels;
+use openraft::Instant as _;
+use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep};
 
 use crate::raft::context::Context;
 use crate::raft::leader;
+use crate::raft::types::Raft;
 
 /// The interval between checks. Each check counts as exactly this long, so that a paused process does not mistake the pause for a
 /// stall.
@@ -57,6 +61,9 @@ const MIN_LIMIT: Duration = Duration::from_secs(2);
 
 /// A write counts as slow once the checks have seen it in progress for this long. A write that takes 750 ms always does.
 const SLOW: Duration = Duration::from_millis(500);
+
+/// Expiries of the leader's lease count as one wait unless the lease is valid for this long in between.
+const LEASE_RECOVERY: Duration = Duration::from_secs(1);
 
 /// Maximum number of times that a limit doubles.
 const MAX_DOUBLINGS: u32 = 5;
@@ -245,6 +252,35 @@ impl LogWait {
     }
 }
 
+/// The wait of a leader whose lease keeps expiring. openraft rejects writes while the lease is expired. Behind a
+/// slow link, each response renews it for a moment, so some writes succeed and no entry waits for its commit.
+#[derive(Clone, Copy, Default)]
+struct LeaseWait {
+    /// The time from the first expiry to the latest one; `None` once the lease has recovered.
+    lasted: Option<Duration>,
+    since_expiry: Duration,
+}
+
+impl LeaseWait {
+    fn check(&mut self, is_expired: bool) -> Duration {
+        self.since_expiry += TICK;
+        if is_expired {
+            self.lasted = Some(self.lasted.map_or(Duration::ZERO, |lasted| lasted + self.since_expiry));
+            self.since_expiry = Duration::ZERO;
+        } else if self.since_expiry >= LEASE_RECOVERY {
+            self.lasted = None;
+        }
+        self.lasted.unwrap_or_default()
+    }
+}
+
+/// True if openraft would reject a write at this leader, because no quorum has responded to a recent request.
+fn is_lease_expired(raft: &Raft) -> bool {
+    let lease = Duration::from_millis(raft.config().election_timeout_max);
+    let acknowledged = raft.data_metrics().borrow_watched().last_quorum_acked;
+    acknowledged.is_none_or(|sent| sent.elapsed() >= lease)
+}
+
 /// The waits for the state's database.
 #[derive(Default)]
 struct StateWait {
@@ -318,6 +354,7 @@ struct Monitor {
     state: StateWait,
     audit: LogWait,
     commit: Wait,
+    lease: LeaseWait,
     leader: Wait,
     inbound: Wait,
     /// How long the other voters have formed a working quorum, and (next field) a fast one.
@@ -373,17 +410,28 @@ impl Monitor {
         } else {
             self.follower_waits(context, &answers)
         };
+
+        // The lease also expires if the other voters' disks are slow, or while this leader yields for another cause.
+        let is_excused = !others_are_fast || (context.stalls.is_yielding() && self.lease.lasted.is_none());
+        let lease = self.lease.check(leads && !is_excused && is_lease_expired(&context.raft));
+        let commit = if leads { commit.max(lease) } else { commit };
+        // The lease does not grow with the round-trip time, so neither does the limit for its expiry.
+        let limit_of =
+            |cause| if cause == StallCause::Commit && !lease.is_zero() { MIN_LIMIT } else { limit };
+
         let waits = CAUSES.into_iter().zip([log, state, audit, commit, leader, inbound]);
-        let stalls: Vec<_> = waits.clone().filter(|(_, waited)| *waited >= limit).collect();
-        for ((_, cause, _), waited) in waits {
-            let seconds = if waited >= limit { waited.as_secs_f64() } else { 0.0 };
-            context.metrics.stalled_seconds.get_or_create(&StallLabels { cause }).set(seconds);
+        let stalls: Vec<_> =
+            waits.clone().filter(|((cause, ..), waited)| *waited >= limit_of(*cause)).collect();
+        for ((cause, label, _), waited) in waits {
+            let seconds = if waited >= limit_of(cause) { waited.as_secs_f64() } else { 0.0 };
+            context.metrics.stalled_seconds.get_or_create(&StallLabels { cause: label }).set(seconds);
         }
 
         let term = leader::term(&context.raft);
         let for_writes = self.state.for_writes;
         let mut blocking = CAUSES.into_iter().zip([log, for_writes, audit, commit, leader, inbound]);
-        let due = blocking.find(|((cause, ..), waited)| self.backoff.is_due(term, *cause, *waited, limit));
+        let due = blocking
+            .find(|((cause, ..), waited)| self.backoff.is_due(term, *cause, *waited, limit_of(*cause)));
         if let Some(((cause, _, detail), _)) = due.filter(|_| leads && others_work) {
             tracing::warn!("this leader lets the other voters elect another one: {detail}");
             context.metrics.leadership_yields_total.inc();
@@ -527,6 +575,16 @@ mod tests {
         assert!(backoff.is_due(3, StallCause::LogDisk, MIN_LIMIT, MIN_LIMIT));
         advance(REMEMBERED).await;
         assert!(backoff.is_due(3, StallCause::Commit, MIN_LIMIT, MIN_LIMIT));
+    }
+
+    #[test]
+    fn repeated_expiries_of_the_lease_are_one_wait() {
+        // The longest wait if the lease is expired at one check in `period`.
+        let waited = |period: u32| {
+            let mut wait = LeaseWait::default();
+            (0..=12).map(|check| wait.check(check % period == 0)).max()
+        };
+        assert_eq!([1, 2, 4, 5].map(waited), [12, 12, 12, 0].map(|ticks| Some(ticks * TICK)));
     }
 
     #[test]

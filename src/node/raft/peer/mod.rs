@@ -4,8 +4,8 @@
 //! behind a snapshot:
 //!
 //! - The **log channel** carries `Append`, a long-lived stream of entries from the leader. The receiver acknowledges the entries
-//!   in order, once they are on disk. The commit index travels with the entries (see `commit_piggyback`), or in the response to a
-//!   ReadIndex request. Entries for provincial nodes are compressed (see `compression`).
+//!   in order, once they are on disk. The commit index travels with the entries (see `commit_piggyback`).
+//!   Entries for provincial nodes are compressed (see `compression`).
 //! - The **urgent channel** carries heartbeats (`Append` requests without entries), `Vote`, `PreVote`, `TransferLeader` and
 //!   `Confirm`, which is described below. Between voters this channel is always open, because a candidate has no time to connect.
 //! - The **snapshot channel** carries `OfferSnapshot` and `SendSnapshot` from the leader. A transfer resumes after an
@@ -36,7 +36,7 @@ pub mod auth;
 pub mod channel;
 pub(crate) mod chunk_size;
 pub mod client;
-mod commit_piggyback;
+pub(super) mod commit_piggyback;
 pub(crate) mod compression;
 pub(super) mod forward;
 mod mark;

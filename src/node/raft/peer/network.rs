@@ -151,7 +151,7 @@ impl Network {
         if defect::has(Defect::AckBeforeCommit) {
             return Ok(premature_acks(client, requests, self.parts.advertised.clone()));
         }
-        let requests = commit_piggyback::coalesce(requests);
+        let requests = commit_piggyback::coalesce(requests, self.parts.read_indexes.watch(self.target));
         #[cfg(test)]
         let requests = requests.then(hooks::sending);
         let sent = Arc::new(AtomicU64::new(0));

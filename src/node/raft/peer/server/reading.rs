@@ -53,6 +53,7 @@ pub(super) async fn read_index(
     let diverged = verdict == StateCheck::PeerDiverged;
     match replica.read_index(from, asked.vote.as_ref()).await {
         Some(id) => {
+            replica.read_indexes.record(from, id.index);
             let state = replica.agreement.mark_for(&replica.raft, alike);
             Ok(ReadIndexResponse { index: id.index, diverged, committed: Some(id), state })
         }
@@ -82,7 +83,10 @@ pub(super) fn confirm(
                 answer.read_index = replica.leader_claim().map(|claim| claim.read_id());
                 answer.membership = membership.filter(|_| answer.read_index.is_some());
                 answer.log_end = quorum_read::log_end(&replica.raft, &replica.log);
-                replica.metrics.read_index_served_total.inc_by(u64::from(answer.read_index.is_some()));
+                if let Some(id) = answer.read_index {
+                    replica.read_indexes.record(from, id.index);
+                    replica.metrics.read_index_served_total.inc();
+                }
             }
             StateCheck::PeerDiverged => answer.diverged = true,
             StateCheck::Undecided => {}
