@@ -257,7 +257,7 @@ groups:
           summary: "{{ $labels.instance }} has been disconnected from the leader for {{ $value | humanizeDuration }}"
           description: Repair its network to the central nodes. If it must not continue with old policies, stop it.
 
-      # A node that lacks more than the leader keeps for it (raft.catch_up_mb) restarts with a new snapshot, possibly again and again.
+      # A node that lacks more than the central nodes keep (raft.catch_up_mb) restarts with a new snapshot, possibly again and again.
       - alert: DancuNodeLeftBehind
         expr: increase(dancu_nodes_left_behind_total[6h]) > 1
         labels: {severity: ticket}

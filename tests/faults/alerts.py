@@ -155,7 +155,7 @@ def rolling_restart(cluster, recording):
 def new_node(cluster, recording):
     """The node waits to be added, and then for the rest of its snapshot, which the link holds back. It will write a second backup."""
     for node in cluster.central:
-        node.restart(raft_snapshot_every_entries=10, raft_keep_entries=1)
+        node.restart(raft_snapshot_every_entries=10, raft_keep_entries=1, raft_catch_up_mb=0)
     populate(cluster)
     for number in range(12):
         write(cluster, cluster.leader(), number)

@@ -4,18 +4,19 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use dancu_runtime::metrics::Metrics;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::raft::agreement::Agreement;
 use crate::raft::bulk::credit::Credit;
 use crate::raft::bulk::followers::Followers;
-use crate::raft::catching_up::CatchingUp;
 use crate::raft::fault::Fault;
 use crate::raft::history::ReceivedCommit;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::client::PeerCalls;
 use crate::raft::peer::commit_piggyback::ReadIndexes;
 use crate::raft::peer::compression::Compressor;
+use crate::raft::peer::supplier::Supplier;
 use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::stall::Stalls;
 use crate::raft::types::Raft;
@@ -42,8 +43,10 @@ pub struct Parts {
     pub advertised: AdvertisedCommit,
     /// The read indexes for which other nodes wait.
     pub(super) read_indexes: ReadIndexes,
-    /// The lagging nodes that this node, as the leader, is bringing up to date.
-    pub catching_up: CatchingUp,
+    /// The snapshots that this node is sending.
+    pub(super) supplier: Supplier,
+    /// The entry up to which this node has asked Raft to purge the log.
+    pub(super) purge_upto: watch::Sender<Option<u64>>,
     /// How much bulk work may be in flight.
     pub(super) credit: Credit,
     /// How the other nodes keep up with this node, as the leader.

@@ -18,6 +18,7 @@ thread_local! {
     /// The events since the last [`take_events`]; `None` before the first call.
     static EVENTS: RefCell<Option<Vec<Event>>> = const { RefCell::new(None) };
     static BATCH_LIMIT: Cell<usize> = const { Cell::new(usize::MAX) };
+    static LOG_BUDGET: Cell<u64> = const { Cell::new(u64::MAX) };
     /// The terms whose append requests are held up.
     static HELD: watch::Sender<BTreeSet<u64>> = watch::Sender::default();
 }
@@ -120,6 +121,15 @@ pub fn set_batch_limit(entries: usize) {
 
 pub(super) fn batch_limit() -> usize {
     BATCH_LIMIT.get()
+}
+
+/// Limits `raft.catch_up_mb` of the nodes that start from now on. A whole run logs only a few megabytes.
+pub fn set_log_budget(bytes: u64) {
+    LOG_BUDGET.set(bytes);
+}
+
+pub(super) fn log_budget() -> u64 {
+    LOG_BUDGET.get()
 }
 
 /// Holds up the append requests of a term after Raft has created them, as a full send window does, or releases them. Returns

@@ -49,7 +49,7 @@
 //! | `timers` | heartbeats and elections, adapted to measured round-trip times |
 //! | `stall` | detecting a node that runs but makes no progress; replacing a stalled leader |
 //! | `trimming` | when to take a snapshot, and how much of the log to purge |
-//! | `catching_up` | tracking lagging nodes, for which the log is retained |
+//! | `log_age` | finding the entries that are too old to keep |
 //! | `admin` | forming a cluster and changing its membership |
 //! | `levels` | raising the cluster version |
 //! | `voter_change` | changing the voters by joint consensus |
@@ -83,7 +83,7 @@
 //! | `peer::stream_end`, `peer::server::backlog` | Streams end or pause. | Loss and delay. |
 //! | `peer::append`, `history`, `peer_incarnations` | Requests are refused, and vote requests are withheld. | Loss. The checks see the request exactly as Raft would. |
 //! | `trust` | Requests from a node that is not known to vote, and a learner's higher vote, are dropped. | Loss. |
-//! | `peer::snapshot` | An interrupted transfer resumes. | It keeps its original vote and snapshot, which has only committed entries. |
+//! | `peer::supplier`, `peer::receiving` | A transfer outlives its leadership. Later leaders' entries wait for it, and it is installed when one of them calls. | A snapshot has only committed entries; `peer::receiving` has the argument. |
 //! | `peer::server` | The leader that authorized a leadership transfer is inferred from the term. | It only lifts a lease, which affects timing alone. |
 //! | `leadership`, `quorum_read` | ReadIndex rounds bypass Raft. | Quorums intersect; both files have the proof. The read index is sampled before the vote. |
 //! | `barrier`, `age` | Reads wait for the state machine directly. | They wait for a log id, which identifies all entries up to it. |
@@ -105,7 +105,6 @@ mod age;
 mod agreement;
 mod barrier;
 mod bulk;
-mod catching_up;
 mod clocks;
 mod contact;
 mod context;
@@ -121,6 +120,7 @@ mod identify;
 pub(crate) mod leader;
 mod leadership;
 mod levels;
+mod log_age;
 mod log_storage;
 pub(crate) mod node;
 mod observer;

@@ -109,7 +109,7 @@ impl PeerIncarnations {
         self.own.is_of_this_run(id)
     }
 
-    /// Records a successful append response, which means that the member has the entry on disk.
+    /// Records a successful response to an append request or a snapshot, which means that the member has the entry on disk.
     pub fn acknowledged(&self, member: u64, vote: Vote, id: LogId) {
         let mut contacts = self.contacts.lock();
         let held = &mut contacts.entry(member).or_default().acknowledged;

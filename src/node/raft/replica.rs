@@ -17,6 +17,7 @@ use dancu_runtime::tls::Tls;
 use dancu_runtime::trace::{self, Stage};
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::{Config, SnapshotPolicy};
+use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +25,6 @@ use crate::raft::agreement::Agreement;
 use crate::raft::barrier::Barrier;
 use crate::raft::bulk::credit::Credit;
 use crate::raft::bulk::followers::Followers;
-use crate::raft::catching_up::CatchingUp;
 use crate::raft::contact::{self, Contact};
 use crate::raft::context::{Context, Parts};
 use crate::raft::error::{Error, ProposeError};
@@ -40,7 +40,8 @@ use crate::raft::peer::commit_piggyback::ReadIndexes;
 use crate::raft::peer::compression::Compressor;
 use crate::raft::peer::forward::Class;
 use crate::raft::peer::network::NetworkFactory;
-use crate::raft::peer::progress::Receiving;
+use crate::raft::peer::receiving::Receiving;
+use crate::raft::peer::supplier::{self, Supplier};
 use crate::raft::peer_incarnations::PeerIncarnations;
 use crate::raft::presence::Presence;
 use crate::raft::proposer::{Proposer, Submission};
@@ -170,6 +171,7 @@ impl Replica {
         let receipts =
             if audit.is_some() { receipts::open(config, &signer, state.files()).await } else { None };
         let me = Me { lineage, acquaintances: Some(incarnations.clone()), ..Me::new(identity.clone(), tls) };
+        let receiving = Receiving::open(&state).await?;
         let fault = Fault::default();
         let parts = Parts {
             agreement: Agreement::new(identity.node_id, state.clone(), fault.clone()),
@@ -181,7 +183,8 @@ impl Replica {
             heard: ReceivedCommit::default(),
             advertised: AdvertisedCommit::default(),
             read_indexes: ReadIndexes::default(),
-            catching_up: CatchingUp::default(),
+            supplier: Supplier::default(),
+            purge_upto: watch::Sender::default(),
             credit: Credit::default(),
             followers: Followers::new(config.raft.min_bulk_kb_per_second << 10),
             compressor: Compressor::default(),
@@ -193,6 +196,7 @@ impl Replica {
             raft: start_raft(&config.raft, &identity, &parts).await.map_err(StartError::Replica)?,
             parts,
         };
+        supplier::resume(&context).await;
         let replica = Arc::new(Self {
             identity,
             member,
@@ -207,7 +211,7 @@ impl Replica {
             draining: Draining::default(),
             receipts,
             archiving,
-            receiving: Receiving::default(),
+            receiving,
             contact: Contact::default(),
             former_voters: FormerVoters::default(),
             locks: Locks::default(),

@@ -1,16 +1,18 @@
 //! Log compaction: decides when this node takes a snapshot, and how much of the log it purges afterward.
 //!
-//! openraft's own policy is not sufficient. It counts entries and ignores their size, although one entry of an import holds
-//! hundreds of people's records. It also ignores nodes that are still receiving a snapshot. This file applies these rules
-//! instead:
+//! openraft's own policy counts entries and ignores their size, although one entry of an import holds hundreds of
+//! people's records. This file applies these rules instead:
 //!
-//! - After a snapshot, the node keeps the last `raft.keep_entries` entries before the snapshot. It keeps fewer if their size
-//!   exceeds half of `raft.snapshot_every_mb`. It purges older entries, unless a lagging node needs them.
-//! - The leader retains the entries that a lagging node lacks. If that node is receiving a snapshot, these are the entries after
-//!   the snapshot. If they exceed `raft.catch_up_mb` or the free disk space, the leader aborts the transfer to that node and
-//!   sends it a newer snapshot.
-//! - While a node takes a snapshot, it cannot apply entries until RocksDB has flushed its memtables. To keep that pause short,
-//!   most of the data is flushed beforehand. Snapshots are also staggered, so that the nodes never all pause at the same entry.
+//! - Every node keeps the last `raft.keep_entries` entries before its snapshot. It keeps fewer if their size
+//!   exceeds half of `raft.snapshot_every_mb`.
+//! - A central node also keeps the log of the last [`MAX_AGE`], whether or not it leads. No node tracks what the
+//!   others lack, so a lagging node can catch up from any leader.
+//! - A node that writes a backup also keeps the entries that the backup needs.
+//! - What the last two rules keep is limited by a *budget*: `raft.catch_up_mb`, or the free disk space if that is
+//!   less. The oldest entries go first.
+//! - While a node takes a snapshot, it cannot apply entries until RocksDB has flushed its memtables. To keep that
+//!   pause short, most of the data is flushed beforehand. Snapshots are also staggered, so that the nodes never
+//!   all pause at the same entry.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -19,18 +21,25 @@ use std::time::Duration;
 
 use dancu_proto::cluster::NodeRole;
 use dancu_runtime::config::NodeConfig;
-use dancu_runtime::machine::disk_space;
+use dancu_runtime::machine::{self, disk_space, now_ms};
 use openraft::async_runtime::watch::WatchReceiver;
+use tokio::time::Instant;
 
-use crate::raft::leader;
 use crate::raft::replica::{Replica, upgrade_after};
-use dancu_store::storage::state::Snapshot;
+use crate::raft::{leader, log_age};
 
 /// The interval of checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Number of size samples taken between two snapshots, which determines how precisely the log's size is known.
+/// Number of size samples per snapshot interval or budget, which determines how precisely the log's size is known.
 const SAMPLES: u64 = 16;
+
+/// How long a central node keeps its log. A snapshot of the whole country takes a week on the thinnest supported
+/// link, and its receiver then needs the log of that week. The log holds personal data, so it is not kept forever.
+const MAX_AGE: Duration = Duration::from_hours(14 * 24);
+
+/// The interval at which the log is searched for entries that are older than [`MAX_AGE`].
+const AGE_INTERVAL: Duration = Duration::from_hours(1);
 
 /// Starts the task; it ends with the replica.
 pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
@@ -40,6 +49,8 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
         keep_entries: config.raft.keep_entries,
         catch_up_bytes: config.raft.catch_up_mb << 20,
     };
+    #[cfg(test)]
+    let limits = Limits { catch_up_bytes: limits.catch_up_bytes.min(super::hooks::log_budget()), ..limits };
     let upto = |index: Option<u64>| index.map_or(0, |index| replica.log.bytes_upto(index));
     let all = upto(replica.log.last().map(|id| id.index));
     let now = log_status(replica, all);
@@ -59,6 +70,13 @@ struct Limits {
     every_bytes: u64,
     keep_entries: u64,
     catch_up_bytes: u64,
+}
+
+impl Limits {
+    /// The bytes between two size samples.
+    fn step(&self) -> u64 {
+        (self.every_bytes.min(self.catch_up_bytes) / SAMPLES).max(1)
+    }
 }
 
 /// The log as it was when this node started. Sizes are in bytes.
@@ -83,16 +101,6 @@ struct LogStatus {
     turn: (u64, u64),
 }
 
-/// A node for which the log may have to be retained. The leader tracks every other node. The other central nodes track only the
-/// one that lags most, as reported by the leader.
-struct Follower {
-    id: u64,
-    /// The last entry that the node has, or will have after its current snapshot transfer.
-    has: Option<u64>,
-    /// Disk space used only by the snapshot being sent to it.
-    snapshot_bytes: u64,
-}
-
 struct Trimming {
     limits: Limits,
     initial: InitialLog,
@@ -104,8 +112,6 @@ struct Trimming {
     asked: bool,
     /// The entry up to which a purge was requested. openraft may take a while to carry it out.
     purged: Option<u64>,
-    /// The first entry kept only for lagging nodes.
-    kept_from: Option<u64>,
 }
 
 impl Trimming {
@@ -120,13 +126,12 @@ impl Trimming {
             begin: None,
             asked: false,
             purged: None,
-            kept_from: None,
         }
     }
 
     /// True when a snapshot is due.
     fn is_due(&mut self, now: &LogStatus) -> bool {
-        self.samples.record(now.applied, now.logged, self.limits.every_bytes / SAMPLES);
+        self.samples.record(now.applied, now.logged, self.limits.step());
         if now.snapshot != self.snapshot {
             (self.snapshot, self.begin, self.asked) = (now.snapshot, Some(now.logged), false);
         }
@@ -142,38 +147,32 @@ impl Trimming {
         count(now.applied) >= next || since >= self.limits.every_bytes
     }
 
-    /// The last entry that could be purged if no node were lagging.
+    /// The last entry that every node may purge.
     fn purgeable(&self, now: &LogStatus) -> Option<u64> {
         let snapshot = now.snapshot.min(now.raft_snapshot)?;
         let by_entries = snapshot.checked_sub(self.limits.keep_entries);
         by_entries.max(self.samples.before(snapshot, self.limits.every_bytes / 2))
     }
 
-    /// Returns the entry up to which the log should be purged now, if any. Also returns the nodes whose transfers must be
-    /// aborted, because retaining the log for them would take more than `room` bytes.
-    fn purge(&mut self, now: &LogStatus, followers: &[Follower], room: u64) -> Option<(u64, Vec<u64>)> {
-        let purgeable = self.purgeable(now);
-        let mut upto = purgeable;
-        let mut aborted = Vec::new();
-        // A node that lacks purged entries would not benefit from the rest.
-        for follower in followers.iter().filter(|it| it.has >= self.purged && it.has < purgeable) {
-            if self.samples.since(follower.has, now.logged) + follower.snapshot_bytes > room {
-                aborted.push((follower.id, follower.has));
-            } else {
-                upto = upto.min(follower.has);
-            }
-        }
-        self.kept_from = (upto < purgeable).then(|| count(upto));
-        // Entries retained for a lagging node are purged in batches. Others are purged immediately, because one entry may be
-        // large.
-        let batch = if upto == purgeable { 1 } else { self.limits.keep_entries.clamp(1, 1024) };
-        if count(upto) < count(self.purged) + batch {
+    /// The last entry that does not fit into the budget.
+    fn over_budget(&self, now: &LogStatus, free_bytes: u64) -> Option<u64> {
+        let budget = self.limits.catch_up_bytes.min(free_bytes);
+        let excess = now.logged.checked_sub(budget)?;
+        // Rounded down, so that a full log is purged in batches and not at every check.
+        let batch = (budget / SAMPLES).clamp(1, self.limits.step());
+        self.samples.entry_at(excess - excess % batch)
+    }
+
+    /// Returns the entry up to which the log should be purged now, if any. The entries after `unneeded` are kept
+    /// as far as the budget allows.
+    fn purge(&mut self, now: &LogStatus, unneeded: Option<u64>, free_bytes: u64) -> Option<u64> {
+        let upto = self.purgeable(now).min(unneeded.max(self.over_budget(now, free_bytes)));
+        if upto <= self.purged {
             return None;
         }
         self.purged = upto;
         self.samples.forget(upto);
-        let aborted = aborted.into_iter().filter(|(_, has)| *has < upto).map(|(id, _)| id);
-        Some((upto?, aborted.collect()))
+        upto
     }
 }
 
@@ -186,23 +185,26 @@ fn count(index: Option<u64>) -> u64 {
 struct SizeSamples(VecDeque<(Option<u64>, u64)>);
 
 impl SizeSamples {
+    /// Adds a sample. It replaces the last one unless that lies at least `step` bytes after its predecessor.
     fn record(&mut self, applied: Option<u64>, logged: u64, step: u64) {
-        if self.0.back().is_none_or(|(_, last)| logged - last >= step.max(1)) {
-            self.0.push_back((applied, logged));
+        let mut newest = self.0.iter().rev();
+        if let (Some((_, last)), Some((_, previous))) = (newest.next(), newest.next())
+            && last - previous < step
+        {
+            self.0.pop_back();
         }
+        self.0.push_back((applied, logged));
     }
 
-    /// The bytes logged after an entry. Entries before the first sample count as empty.
-    fn since(&self, index: Option<u64>, logged: u64) -> u64 {
-        let mark = self.0.iter().rev().find(|(at, _)| *at <= index).or(self.0.front());
-        mark.map_or(0, |(_, then)| logged - then)
-    }
-
-    /// The last entry with at least `bytes` of log between it and the entry `index`. Entries between two samples are assumed to
-    /// be of equal size. A whole import may lie between two samples.
+    /// The last entry with at least `bytes` of log between it and the entry `index`.
     fn before(&self, index: u64, bytes: u64) -> Option<u64> {
         let (_, end) = self.0.iter().rev().find(|(at, _)| *at <= Some(index))?;
-        let begin = end.checked_sub(bytes)?;
+        self.entry_at(end.checked_sub(bytes)?)
+    }
+
+    /// The last entry that ends within the first `begin` bytes. Entries between two samples are assumed to be of
+    /// equal size. A whole import may lie between two samples.
+    fn entry_at(&self, begin: u64) -> Option<u64> {
         let mark = self.0.iter().rposition(|(_, then)| *then <= begin)?;
         let (at, then) = self.0[mark];
         let (next, later) = self.0.get(mark + 1).copied().unwrap_or((at, then + 1));
@@ -220,6 +222,7 @@ impl SizeSamples {
 }
 
 async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, dir: PathBuf) {
+    let mut expiry = Expiry { last_expired: None, next_search: Instant::now() };
     while let Some(replica) = upgrade_after(&replica, POLL_INTERVAL).await {
         let now = log_status(&replica, trimming.initial.all);
         if trimming.is_due(&now) {
@@ -232,35 +235,66 @@ async fn trim_log(replica: Weak<Replica>, mut trimming: Trimming, dir: PathBuf) 
                 return;
             }
         }
-        trimming.purged = trimming.purged.max(replica.log.purged().map(|id| id.index));
-        let mut followers = followers(&replica, now.snapshot);
-        let me = &replica.member;
-        if let Some(index) = replica.catching_up.asked().filter(|_| me.role() == NodeRole::Central) {
-            followers.push(Follower { id: me.node_id, has: index.checked_sub(1), snapshot_bytes: 0 });
+
+        let free_bytes = disk_space(&dir).map_or(u64::MAX, |disk| disk.free);
+        end_useless_deliveries(&replica, now.snapshot, free_bytes);
+
+        let mut unneeded = now.applied;
+        if replica.member.role() == NodeRole::Central {
+            unneeded = unneeded.min(expiry.last_expired(&replica).await);
         }
         if let Some(archiving) = &replica.archiving {
-            let archive = |has| Follower { id: me.node_id, has, snapshot_bytes: 0 };
-            followers.extend(archiving.has().map(archive));
+            unneeded = archiving.has().into_iter().fold(unneeded, Option::min);
         }
-        let free = disk_space(&dir).map_or(u64::MAX, |disk| disk.free);
-        let room = trimming.limits.catch_up_bytes.min(free);
-        let purge = trimming.purge(&now, &followers, room);
-        replica.catching_up.set_kept_from(trimming.kept_from.filter(|_| replica.leads()));
-        let Some((upto, aborted)) = purge else { continue };
-        if replica.raft.trigger().purge_log(upto).await.is_err() {
-            return;
+
+        trimming.purged = trimming.purged.max(replica.log.purged().map(|id| id.index));
+        if let Some(upto) = trimming.purge(&now, unneeded, free_bytes) {
+            if replica.raft.trigger().purge_log(upto).await.is_err() {
+                return;
+            }
+            // Only after the request, so that a new stream does not start from entries that are about to be purged.
+            replica.purge_upto.send_replace(Some(upto));
         }
-        // Abort only after the purge, so that the new transfer does not start from entries that are about to be purged.
-        for node in aborted.into_iter().filter(|node| *node != me.node_id) {
+    }
+}
+
+/// Ends the transfers to removed nodes, and those of replaced snapshots that take more disk space than is free.
+fn end_useless_deliveries(replica: &Replica, newest: Option<u64>, free_bytes: u64) {
+    for (to, snapshot) in replica.supplier.deliveries() {
+        if !leader::is_member(&replica.raft, to) {
+            replica.supplier.give_up(to);
+        } else if snapshot.index() != newest && snapshot.unshared_bytes() > free_bytes {
             tracing::warn!(
-                node,
-                room_mb = room >> 20,
-                "a node is so far behind that the log entries it needs are purged: it gets another snapshot. A faster link, or a \
-                 higher raft.catch_up_mb, lets it catch up"
+                node = to,
+                "the disk has no space for the snapshot that a node is receiving, so it gets a newer one"
             );
-            replica.metrics.left_behind_total.inc();
-            replica.catching_up.abort_transfer(node);
+            replica.supplier.give_up(to);
         }
+    }
+}
+
+/// The entries that are older than [`MAX_AGE`].
+struct Expiry {
+    last_expired: Option<u64>,
+    next_search: Instant,
+}
+
+impl Expiry {
+    async fn last_expired(&mut self, replica: &Replica) -> Option<u64> {
+        if Instant::now() >= self.next_search {
+            self.next_search = Instant::now() + AGE_INTERVAL;
+            let log = replica.log.clone();
+            let cutoff_ms = now_ms().saturating_sub(MAX_AGE.as_secs() * 1000);
+            match machine::blocking(move || log_age::last_before(&log, cutoff_ms)).await {
+                Ok(Ok(found)) => self.last_expired = found,
+                Ok(Err(error)) => {
+                    tracing::warn!(%error, "cannot find the age of the log; it will be retried");
+                }
+                // The node is stopping.
+                Err(_) => {}
+            }
+        }
+        self.last_expired
     }
 }
 
@@ -276,27 +310,8 @@ fn log_status(replica: &Replica, initial_bytes: u64) -> LogStatus {
     }
 }
 
-/// The other nodes, if this node is the leader.
-fn followers(replica: &Replica, newest: Option<u64>) -> Vec<Follower> {
-    let metrics = replica.raft.metrics();
-    let metrics = metrics.borrow_watched();
-    let others = metrics.replication.iter().flatten().filter(|(id, _)| **id != replica.identity.node_id);
-    let follower = |(id, matched): (&u64, &Option<_>)| {
-        let (has, sending) = replica.catching_up.snapshot(*id);
-        let replaced = sending.filter(|snapshot| snapshot.index() != newest);
-        Follower {
-            id: *id,
-            has: has.max(matched.as_ref().map(|id: &crate::raft::types::LogId| id.index)),
-            snapshot_bytes: replaced.as_deref().map_or(0, Snapshot::unshared_bytes),
-        }
-    };
-    others.map(follower).collect()
-}
-
 #[cfg(test)]
 mod tests {
-    use tokio::time::Instant;
-
     use super::*;
     use crate::testing::cluster::{Cluster, TIMEOUT};
 
@@ -305,7 +320,7 @@ mod tests {
     fn trimming(every_entries: u64, every_bytes: u64, keep_entries: u64) -> Trimming {
         let start = LogStatus { applied: None, snapshot: None, raft_snapshot: None, logged: 0, turn: (0, 1) };
         Trimming::new(
-            Limits { every_entries, every_bytes, keep_entries, catch_up_bytes: 0 },
+            Limits { every_entries, every_bytes, keep_entries, catch_up_bytes: every_bytes },
             &start,
             InitialLog::default(),
         )
@@ -363,44 +378,52 @@ mod tests {
         trimming
     }
 
-    #[test]
-    fn purge_keeps_a_number_of_entries_and_bytes() {
-        let end = now(99, Some(99), 1000);
-        assert_eq!(logged(30, MB).purge(&end, &[], 0), Some((69, vec![])));
-        assert_eq!(logged(30, 160).purge(&end, &[], 0), Some((91, vec![])), "80 bytes are 8 entries");
-        assert_eq!(logged(200, 160).purge(&end, &[], 0), Some((91, vec![])), "few entries may be many bytes");
-        assert_eq!(logged(200, MB).purge(&end, &[], 0), None);
-        assert_eq!(
-            logged(0, MB).purge(&now(99, None, 1000), &[], 0),
-            None,
-            "without a snapshot nothing is purged"
-        );
-        let mut at_once = trimming(1 << 40, 160, 200);
-        at_once.is_due(&now(99, None, 1000));
-        assert_eq!(at_once.purge(&end, &[], 0), Some((91, vec![])), "a whole import between two checks");
-        let mut again = logged(30, MB);
-        again.purge(&end, &[], 0);
-        assert_eq!(again.purge(&end, &[], 0), None);
+    /// Purges a log of which only the minimum is needed.
+    fn purge_all(trimming: &mut Trimming, now: &LogStatus) -> Option<u64> {
+        trimming.purge(now, now.applied, u64::MAX)
     }
 
     #[test]
-    fn purge_waits_for_lagging_nodes_within_a_limit() {
+    fn purge_keeps_a_number_of_entries_and_bytes() {
         let end = now(99, Some(99), 1000);
-        let behind = |has| Follower { id: 7, has: Some(has), snapshot_bytes: 0 };
-        let mut trimming = logged(10, 160);
-        assert_eq!(trimming.purge(&end, &[behind(95)], 0), Some((91, vec![])), "it needs no purged entry");
-        let mut trimming = logged(10, 160);
-        assert_eq!(trimming.purge(&end, &[behind(49)], 500), Some((49, vec![])));
-        assert_eq!(trimming.kept_from, Some(50));
-        assert_eq!(trimming.purge(&end, &[behind(49)], 500), None);
-        assert_eq!(trimming.purge(&end, &[behind(69)], 500), Some((69, vec![])), "it has caught up a little");
-        assert_eq!(trimming.purge(&end, &[behind(69)], 299), Some((91, vec![7])));
-        assert_eq!(trimming.kept_from, None);
-        assert_eq!(trimming.purge(&end, &[behind(69)], 299), None, "a purge is requested once");
-        // The files of the snapshot being sent to it count too.
-        let mut trimming = logged(10, 160);
-        let sent = Follower { snapshot_bytes: 1, ..behind(49) };
-        assert_eq!(trimming.purge(&end, &[sent], 500), Some((91, vec![7])));
+        assert_eq!(purge_all(&mut logged(30, MB), &end), Some(69));
+        assert_eq!(purge_all(&mut logged(30, 160), &end), Some(91), "80 bytes are 8 entries");
+        assert_eq!(purge_all(&mut logged(200, 160), &end), Some(91), "few entries may be many bytes");
+        assert_eq!(purge_all(&mut logged(200, MB), &end), None);
+        assert_eq!(purge_all(&mut logged(0, MB), &now(99, None, 1000)), None, "there is no snapshot");
+
+        let mut at_once = trimming(1 << 40, 160, 200);
+        at_once.is_due(&now(99, None, 1000));
+        assert_eq!(purge_all(&mut at_once, &end), Some(91), "a whole import between two checks");
+        assert_eq!(purge_all(&mut at_once, &end), None, "a purge is requested once");
+    }
+
+    #[test]
+    fn needed_entries_are_kept_within_the_budget() {
+        let end = now(99, Some(99), 1000);
+        let purged = |catch_up_bytes, unneeded, free_bytes| {
+            let mut trimming = logged(10, 160);
+            trimming.limits.catch_up_bytes = catch_up_bytes;
+            trimming.purge(&end, unneeded, free_bytes)
+        };
+        assert_eq!(purged(MB, None, MB), None);
+        assert_eq!(purged(MB, Some(49), MB), Some(49));
+        assert_eq!(purged(MB, Some(95), MB), Some(91), "the minimum stays");
+        assert_eq!(purged(300, None, MB), Some(69), "30 entries fit into the budget");
+        assert_eq!(purged(MB, None, 300), Some(69), "30 entries fit into the free space");
+        assert_eq!(purged(300, Some(79), MB), Some(79));
+        assert_eq!(purged(0, None, MB), Some(91));
+    }
+
+    #[test]
+    fn full_log_is_purged_in_batches() {
+        let mut trimming = trimming(1 << 40, 1600, 0);
+        let purges = (0..1000).filter_map(|applied| {
+            let now = now(applied, Some(applied), 10 * (applied + 1));
+            trimming.is_due(&now);
+            trimming.purge(&now, None, u64::MAX).map(|upto| applied - upto)
+        });
+        assert_eq!(purges.collect::<Vec<_>>(), [160; 84], "each purge leaves the budget of 160 entries");
     }
 
     /// A purge is requested only once, so one that openraft ignores would leave the log in place until the next snapshot.
@@ -411,7 +434,7 @@ mod tests {
         let replica = node.replica().unwrap();
         replica.raft.wait(Some(timeout)).applied_index_at_least(Some(1), "an entry").await.unwrap();
         let mut trimming = trimming(1 << 40, MB, 0);
-        let mut purge = || trimming.purge(&log_status(replica, 0), &[], 0).map(|(upto, _)| upto);
+        let mut purge = || purge_all(&mut trimming, &log_status(replica, 0));
 
         assert!(replica.state.freeze().unwrap().finish().unwrap().index().is_some());
         assert_eq!(purge(), None);

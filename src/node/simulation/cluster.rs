@@ -61,6 +61,11 @@ pub struct Host {
 impl Cluster {
     /// Starts three or five central nodes and one or two provincial nodes, all waiting for a cluster.
     pub fn start(sim: &mut Sim<'_>, random: &mut ChaCha8Rng) -> Self {
+        Self::start_with(sim, random, |_| ())
+    }
+
+    /// Like [`Cluster::start`], with adjusted settings.
+    pub fn start_with(sim: &mut Sim<'_>, random: &mut ChaCha8Rng, adjust: impl Fn(&mut NodeConfig)) -> Self {
         let dir = match fs::exists("/dev/shm") {
             Ok(true) => tempfile::tempdir_in("/dev/shm"),
             _ => tempfile::tempdir(),
@@ -90,6 +95,7 @@ impl Cluster {
             // The audit log uses a real thread and disk. It is tested in src/store/audit, src/node/service/tests, and with real
             // processes in tests/it.
             config.audit.enabled = false;
+            adjust(&mut config);
             Host {
                 name,
                 role,

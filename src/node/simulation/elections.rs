@@ -8,7 +8,7 @@ use std::time::Duration;
 use dancu_client::Certificates;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{CreatePerson, PersonKey, ReadOptions};
-use dancu_runtime::config::Role;
+use dancu_runtime::config::{NodeConfig, Role};
 use dancu_testkit::people::citizen;
 use dancu_ui::readiness;
 use rand::SeedableRng as _;
@@ -20,7 +20,7 @@ use super::{TICK, TIMEOUT, operator};
 use dancu_testkit::simulated;
 
 /// Runs the simulation until `done`; returns the simulated time that it took.
-fn until(
+pub fn until(
     sim: &mut Sim<'_>,
     cluster: &Cluster,
     what: &str,
@@ -38,6 +38,11 @@ fn until(
 
 /// Starts nodes that wait for a cluster, with this round-trip time between any two of them.
 pub fn cluster_at(round_trip: Duration) -> (Sim<'static>, Cluster) {
+    cluster_with(round_trip, |_| ())
+}
+
+/// Like [`cluster_at`], with adjusted settings.
+pub fn cluster_with(round_trip: Duration, adjust: impl Fn(&mut NodeConfig)) -> (Sim<'static>, Cluster) {
     simulated::seed(1);
     let way = (round_trip / 2).max(Duration::from_micros(100));
     let mut sim = turmoil::Builder::new()
@@ -48,7 +53,7 @@ pub fn cluster_at(round_trip: Duration) -> (Sim<'static>, Cluster) {
         .max_message_latency(way)
         .tcp_capacity(4096)
         .build();
-    let cluster = Cluster::start(&mut sim, &mut ChaCha8Rng::seed_from_u64(1));
+    let cluster = Cluster::start_with(&mut sim, &mut ChaCha8Rng::seed_from_u64(1), adjust);
     (sim, cluster)
 }
 

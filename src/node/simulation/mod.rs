@@ -11,6 +11,8 @@
 //! | `coverage` | the rare states that a long run must reach |
 //! | `gray` | tests that writes resume when a node keeps running with a faulty disk or port, and that the status reports it |
 //! | `faulty_learner` | tests that a learner which sends arbitrary messages changes nothing outside its assignment |
+//! | `catching_up` | tests that a lagging node catches up across changes of leader and restarts |
+//! | `script` | runs a cluster through a fixed sequence of faults |
 //! | `elections` | tests how long the cluster has no leader, at different latencies |
 //! | `latency` | tests how many round trips each request takes |
 //! | `operator` | a simulated operator who replaces lost nodes through the API |
@@ -38,6 +40,7 @@
 //!   between different connections, and duplicates still occur when callers retry requests.
 //! - Paused nodes, because turmoil cannot stop the clock of a single host. `scripts/faults/chaos` tests them.
 
+mod catching_up;
 mod cluster;
 mod coverage;
 mod distance;
@@ -51,6 +54,7 @@ mod links;
 mod nemesis;
 mod operator;
 mod probes;
+mod script;
 mod swarm;
 mod transitions;
 mod twin;
@@ -201,6 +205,7 @@ fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
     let swarm = Swarm::draw(&mut random);
     tracing::info!(?swarm);
     hooks::set_batch_limit(swarm.batch_limit);
+    hooks::set_log_budget(swarm.log_budget);
     let mut nemesis = Nemesis::new(cluster.clone(), (distances, twin), orders, swarm, random);
     let mut invariants = Invariants::default();
     let mut entered = (phase.get(), sim.elapsed());

@@ -28,6 +28,8 @@ pub struct Swarm {
     pub delays: BTreeMap<Stage, (f64, Duration)>,
     /// The most entries that are sent or applied at once.
     pub batch_limit: usize,
+    /// The most bytes of log that a central node keeps for lagging nodes.
+    pub log_budget: u64,
 }
 
 impl Swarm {
@@ -51,6 +53,7 @@ impl Swarm {
             reactivity: pick(random, [0.0, 0.5, 0.5, 0.7]),
             delays,
             batch_limit: pick(random, [1, 1, 4, usize::MAX]),
+            log_budget: pick(random, [32 << 10, 128 << 10, u64::MAX]),
         }
     }
 

@@ -8,8 +8,7 @@
 //! entries from this node's log. Log compaction (`trimming.rs`) therefore retains each entry until it has been archived and its
 //! segment has been merged.
 //!
-//! If the retained entries exceed `raft.catch_up_mb`, they are purged anyway. (The same limit applies to entries retained for
-//! lagging nodes.) If purging leaves a gap in the archive, the node logs an error, increments a metric and takes a new base
+//! If the retained entries exceed `raft.catch_up_mb`, they are purged anyway. If purging leaves a gap in the archive, the node logs an error, increments a metric and takes a new base
 //! backup immediately.
 //!
 //! A second task backs up the audit trail (see `trail`).

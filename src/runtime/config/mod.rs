@@ -186,15 +186,14 @@ sections! {
         election_timeout_max_ms: u64 = 1200 => 1..=600_000,
         /// Take a snapshot after this many log entries. Default: 100000.
         snapshot_every_entries: u64 = 100_000 => 1..=1 << 40,
-        /// Also take a snapshot after this much log, in MiB, because import entries are large. The log before the
-        /// snapshot is then purged down to half this size, regardless of keep_entries. Default: 1024.
+        /// Also take a snapshot after this much log, in MiB, because import entries are large. keep_entries retains at
+        /// most half this size. Default: 1024.
         snapshot_every_mb: u64 = 1024 => 1..=1 << 20,
-        /// Number of log entries to retain before the latest snapshot, so that a node that was down can catch up from
-        /// the log instead of installing a snapshot. Default: 50000.
+        /// Number of log entries that every node retains before its latest snapshot, whatever their age. Default: 50000.
         keep_entries: u64 = 50_000,
-        /// Disk space that the leader may use for lagging nodes, in MiB, limited by the free space. It holds the log
-        /// entries that they still need, and the snapshot that they are receiving if a newer one exists. A node that
-        /// needs more is sent another snapshot, and a warning is logged. Default: 16384.
+        /// Recent log that each central node retains, in MiB, so that a node that was down or has received a snapshot
+        /// can catch up from any leader. It is limited to the last 14 days, and to as much as the disk has free. A node
+        /// that needs more is sent a snapshot. The log that a backup still needs has the same size limit. Default: 16384.
         catch_up_mb: u64 = 16_384 => 0..=1 << 30,
         /// Maximum number of log entries in flight at the leader. Further writes wait and are batched into the next
         /// entry. Entries in flight for more than 10 ms, as between distant data centers, do not count. Default: 2.

@@ -395,8 +395,8 @@ metrics! {
     snapshots_installed_total ("snapshots_installed"): Counter = Counter::default();
     /// Bytes of snapshots sent to other nodes.
     snapshot_sent_bytes_total ("snapshot_sent_bytes"): Counter = Counter::default();
-    /// Times that this node, as the leader, purged log entries that a lagging node still needed, so that the node needs
-    /// another snapshot.
+    /// Times that this node, as the leader, sent a snapshot to a node that had followed it, because the log entries that the
+    /// node needed were purged.
     left_behind_total ("nodes_left_behind"): Counter = Counter::default();
     /// Size in bytes of the snapshot that this node is receiving; 0 if there is none.
     snapshot_size_bytes ("snapshot_size_bytes"): Gauge = Gauge::default();

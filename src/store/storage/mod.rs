@@ -24,6 +24,7 @@
 //! state/g000001/     RocksDB: the registry as of the last applied entry                state
 //! snapshots/<id>/    a complete snapshot: its files and MANIFEST.dancu                 state
 //! incoming/<id>/     a snapshot being received; resumed after an interruption          state
+//! outgoing/<node id> names the snapshot that is being sent to that node                state
 //! keyring            encryption keys, wrapped by the master key; replaced atomically   sealing
 //! audit/<node id>/   this node's own audit log, or a copy of another node's            crate::audit
 //! audit/lookup/      RocksDB: the index of the audit logs                              audit_index

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::load::Ack;
-use dancu::config::NodeConfig;
 use dancu::proto::cluster::RemoveNodeRequest;
 use dancu::proto::registry::{CreatePerson, PatchPerson, Person};
 use dancu::testing::{Wrong, falsify};
@@ -126,11 +125,7 @@ async fn cluster_agreement_wrong_row_costs_no_acknowledged_write() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_agreement_third_voter_that_needs_a_snapshot_decides() {
-    let no_catching_up = |config: &mut NodeConfig| {
-        short_log(config);
-        config.raft.catch_up_mb = 0;
-    };
-    let mut cluster = Cluster::start_with(3, 0, no_catching_up).await;
+    let mut cluster = Cluster::start_with(3, 0, short_log).await;
     let applied = cluster.status(2).await.applied_index;
     cluster.node(2).stop(TIMEOUT).unwrap();
     let load = cluster.load(2);

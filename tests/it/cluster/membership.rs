@@ -236,7 +236,7 @@ async fn move_first_node(cluster: &mut Cluster) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_membership_learners_follow_a_leader_that_has_moved() {
-    let mut cluster = Cluster::start_with(1, 1, |config| config.raft.keep_entries = 1).await;
+    let mut cluster = Cluster::start_with(1, 1, super::snapshot::no_log).await;
     cluster.only(0).trigger_snapshot().await.unwrap();
     eventually("the log's beginning to be purged", TIMEOUT, async || {
         (cluster.status(0).await.purged_index > 0).then_some(())

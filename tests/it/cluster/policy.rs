@@ -344,7 +344,7 @@ async fn cluster_policy_guesses_count_even_if_the_caller_does_not_wait() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_policy_survives_restarts_and_reaches_new_nodes() {
-    let mut cluster = Cluster::start_with(1, 0, |settings| settings.raft.snapshot_every_entries = 20).await;
+    let mut cluster = Cluster::start_with(1, 0, super::snapshot::short_log).await;
     let uid = create(&cluster, citizen(1)).await;
     bank(&cluster, Agency::default()).await;
     cluster.node(0).kill().unwrap();

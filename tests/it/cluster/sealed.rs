@@ -29,6 +29,7 @@ const MANIFEST: &[u8] = b"BytewiseComparator";
 fn short_log(config: &mut NodeConfig) {
     config.raft.snapshot_every_entries = 50;
     config.raft.keep_entries = 10;
+    config.raft.catch_up_mb = 0;
 }
 
 fn somebody(detail: &str) -> Person {

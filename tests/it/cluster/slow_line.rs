@@ -7,7 +7,7 @@ use std::time::Duration;
 use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::load::{Ack, read_back};
 use dancu::client::Client;
-use dancu::config::Role;
+use dancu::config::{NodeConfig, Role};
 use dancu_harness::line::Line;
 use dancu_harness::people::citizen;
 use dancu_harness::{Cluster, TIMEOUT, api, eventually};
@@ -52,7 +52,12 @@ async fn import(client: &Client, people: u32) {
 #[ignore = "needs an optimized binary"]
 async fn cluster_slow_line_transfers_a_complete_snapshot() {
     let shape = Shape::chosen();
-    let mut cluster = Cluster::start_with(1, 0, |config| config.raft.keep_entries = 10).await;
+    // The import exceeds the budget, and the writes during the transfer do not.
+    let short_log = |config: &mut NodeConfig| {
+        config.raft.keep_entries = 10;
+        config.raft.catch_up_mb = u64::from(shape.people) / 5_000;
+    };
+    let mut cluster = Cluster::start_with(1, 0, short_log).await;
     let client = cluster.only(0);
     import(&client, shape.people).await;
     client.trigger_snapshot().await.unwrap();

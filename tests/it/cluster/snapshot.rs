@@ -12,12 +12,24 @@ use dancu_harness::{Cluster, TIMEOUT, api, eventually};
 pub fn short_log(config: &mut NodeConfig) {
     config.raft.snapshot_every_entries = 50;
     config.raft.keep_entries = 10;
+    config.raft.catch_up_mb = 0;
+}
+
+/// Retains only one entry before a snapshot.
+pub fn no_log(config: &mut NodeConfig) {
+    config.raft.keep_entries = 1;
+    config.raft.catch_up_mb = 0;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_snapshot_adds_a_node_during_writes() {
-    let mut cluster = Cluster::start_with(3, 0, short_log).await;
+    // A new node needs the log that is written while it receives its snapshot.
+    let small_budget = |config: &mut NodeConfig| {
+        short_log(config);
+        config.raft.catch_up_mb = 1;
+    };
+    let mut cluster = Cluster::start_with(3, 0, small_budget).await;
     let request = || api::create("before-the-snapshot", citizen(1));
     let first = api::registry(&cluster.node(0).client_address()).create_person(request()).await.unwrap();
 
@@ -62,11 +74,7 @@ async fn cluster_snapshot_adds_a_node_during_writes() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_snapshot_restores_a_node_after_a_long_absence() {
-    let none_kept = |config: &mut NodeConfig| {
-        short_log(config);
-        config.raft.catch_up_mb = 0;
-    };
-    let mut cluster = Cluster::start_with(3, 1, none_kept).await;
+    let mut cluster = Cluster::start_with(3, 1, short_log).await;
     let away = cluster.named("province-1");
     cluster.node(away).kill().unwrap();
     let behind = cluster.leader().await;
@@ -93,7 +101,11 @@ async fn cluster_snapshot_restores_a_node_after_a_long_absence() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs an optimized binary"]
 async fn cluster_snapshot_is_also_triggered_by_log_size() {
-    let mut cluster = Cluster::start_with(1, 0, |config| config.raft.snapshot_every_mb = 1).await;
+    let small_log = |config: &mut NodeConfig| {
+        config.raft.snapshot_every_mb = 1;
+        config.raft.catch_up_mb = 1;
+    };
+    let mut cluster = Cluster::start_with(1, 0, small_log).await;
     let client = cluster.only(0);
     let mut context = client.context();
     context.request_id = "large-entries".to_owned();

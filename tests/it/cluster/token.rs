@@ -42,7 +42,7 @@ async fn token(shop: &Client, key: PersonKey) -> Result<String, ClientError> {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_token_is_the_same_at_every_node_and_after_restarts() {
-    let mut cluster = Cluster::start_with(3, 1, |settings| settings.raft.snapshot_every_entries = 20).await;
+    let mut cluster = Cluster::start_with(3, 1, super::snapshot::short_log).await;
     create(&cluster, citizen(1)).await;
     shops(&cluster).await;
     let by_id = || api::by_id(&personal_id(1));

@@ -57,9 +57,12 @@ impl Reader {
         request: Result<AppendRequest, Status>,
     ) -> Option<(AppendEntriesRequest<TypeConfig>, Option<StateMark>)> {
         let from = self.from;
-        let ended =
-            |status: &Status| tracing::debug!(from, error = status.message(), "an append stream ends");
-        let Some(request) = mark::incoming(request.inspect_err(ended).ok()?) else {
+        let request = request.map_err(|status| {
+            tracing::debug!(from, error = status.message(), "an append stream ends");
+            // The leader gets this only if the connection still works.
+            let _ = self.refusal.set(status);
+        });
+        let Some(request) = mark::incoming(request.ok()?) else {
             let _ = self.refusal.set(Status::failed_precondition("the sender is no longer the leader"));
             return None;
         };

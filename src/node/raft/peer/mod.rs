@@ -8,8 +8,8 @@
 //!   Entries for provincial nodes are compressed (see `compression`).
 //! - The **urgent channel** carries heartbeats (`Append` requests without entries), `Vote`, `PreVote`, `TransferLeader` and
 //!   `Confirm`, which is described below. Between voters this channel is always open, because a candidate has no time to connect.
-//! - The **snapshot channel** carries `OfferSnapshot` and `SendSnapshot` from the leader. A transfer resumes after an
-//!   interruption.
+//! - The **snapshot channel** carries `OfferSnapshot` and `SendSnapshot` from a voter that leads or has led. A
+//!   transfer resumes after an interruption (see `supplier` and `receiving`).
 //! - The **bulk channel** carries audit records, in chunks that are sized to the link (see `chunk_size`), and forwarded bulk writes.
 //! - The **call channel** carries all other calls. For example, `Forward` and `Admin` pass writes and administrative requests to
 //!   the leader. `Adopt` assigns a cluster and an id to a new node, `NodeStatus` returns a node's status, and `Identify` checks
@@ -43,8 +43,10 @@ mod mark;
 pub mod network;
 mod persistent_stream;
 pub mod progress;
+pub(super) mod receiving;
 mod round_trip;
 pub mod route;
 pub mod server;
 pub mod snapshot;
 mod stream_end;
+pub(super) mod supplier;

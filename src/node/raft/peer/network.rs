@@ -21,7 +21,6 @@ use dancu_defects::{self as defect, Defect};
 use dancu_domain::level::VERSION_6;
 use dancu_proto::cluster::{Member, NodeRole};
 use dancu_proto::peer;
-use dancu_runtime::background;
 use futures::{Stream, StreamExt};
 use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
@@ -37,7 +36,6 @@ use openraft::raft::{
 use parking_lot::Mutex;
 use prost::Message;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::AbortOnDropHandle;
 use tonic::{Code, Status};
 
 use crate::raft::context::Parts;
@@ -47,12 +45,11 @@ use crate::raft::hooks;
 use crate::raft::leadership::AdvertisedCommit;
 use crate::raft::peer::channel::{self, BULK_KEEP_ALIVE, Client, KEEP_ALIVE, To};
 use crate::raft::peer::persistent_stream::PersistentStream;
-use crate::raft::peer::snapshot::{Transfer, pace_for};
-use crate::raft::peer::stream_end::{RESPONSE_TIMEOUT, too_far_behind, until_aborted, with_response_limit};
-use crate::raft::peer::{commit_piggyback, mark};
+use crate::raft::peer::stream_end::{RESPONSE_TIMEOUT, until_purged, with_response_limit};
+use crate::raft::peer::{commit_piggyback, mark, supplier};
 use crate::raft::trust::responses::{ResponseCheck, Sent};
 use crate::raft::types::{RaftSnapshot, TypeConfig, Vote};
-use dancu_store::storage::state::Snapshot;
+use dancu_store::storage::state::{Delivery, Snapshot};
 
 /// A follower's response.
 pub(super) type AppendResult = Result<openraft::raft::AppendResult<TypeConfig>, RPCError<TypeConfig>>;
@@ -69,7 +66,17 @@ impl NetworkFactory {
             .map_err(|e| e.to_string());
         let urgent = parts.calls.urgent(node).map_err(|status| status.message().to_owned());
         let check = ResponseCheck::new(target, node);
-        Network { target, is_provincial, client, urgent, appends, kept: None, check, parts: parts.clone() }
+        Network {
+            target,
+            member: node.clone(),
+            client,
+            urgent,
+            appends,
+            kept: None,
+            is_reported: false,
+            check,
+            parts: parts.clone(),
+        }
     }
 }
 
@@ -82,14 +89,6 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Member) -> Network {
         self.network(target, node, Appends::OneByOne)
-    }
-
-    async fn new_snapshot_client(&mut self, target: u64, node: &Member) -> Network {
-        let network = self.network(target, node, Appends::Streamed);
-        // A connection's tasks run on the runtime on which it is created.
-        let _background = background::handle().enter();
-        let client = channel::client(self.0.calls.me(), To::member(target, node), BULK_KEEP_ALIVE);
-        Network { client: client.map_err(|error| error.to_string()), ..network }
     }
 }
 
@@ -105,14 +104,16 @@ enum Appends {
 /// The connection to one node.
 pub struct Network {
     target: u64,
-    is_provincial: bool,
-    /// A dedicated connection, for entries and snapshots.
+    member: Member,
+    /// A dedicated connection, for entries.
     client: Result<Client, String>,
     /// The node's shared connection, for heartbeats and votes.
     urgent: Result<Client, String>,
     appends: Appends,
     /// The stream kept open between heartbeats.
     kept: Option<PersistentStream<peer::AppendRequest, peer::AppendResponse>>,
+    /// Whether this network has reported that its node needs a snapshot. openraft uses it for all attempts.
+    is_reported: bool,
     check: ResponseCheck,
     parts: Parts,
 }
@@ -147,6 +148,7 @@ impl Network {
             return Err(RPCError::Unreachable(Unreachable::from_string("this leader yields")));
         }
         let (mut client, vote) = (self.client()?, convert::vote(&first.vote));
+        let matched = first.prev_log_id.map(|id| id.index);
         let requests = futures::stream::iter([first]).chain(requests);
         if defect::has(Defect::AckBeforeCommit) {
             return Ok(premature_acks(client, requests, self.parts.advertised.clone()));
@@ -157,7 +159,8 @@ impl Network {
         let sent = Arc::new(AtomicU64::new(0));
         let unanswered = Arc::new(Mutex::new(VecDeque::new()));
         let (counted, queue, parts) = (sent.clone(), unanswered.clone(), self.parts.clone());
-        let (stream, is_provincial) = (self.parts.followers.open(), self.is_provincial);
+        let stream = self.parts.followers.open();
+        let is_provincial = self.member.role() == NodeRole::Provincial;
         let sending = Arc::downgrade(&stream);
         let requests = requests.then(move |request| {
             counted.fetch_add(1, Ordering::Relaxed);
@@ -190,17 +193,30 @@ impl Network {
             Ok(answer)
         });
         let answers =
-            until_aborted(with_response_limit(answers, sent), self.parts.catching_up.aborted(target));
+            until_purged(with_response_limit(answers, sent), matched, self.parts.purge_upto.subscribe());
         Ok(Box::pin(answers.take_until(self.parts.stopping.clone().cancelled_owned())))
+    }
+
+    /// Warns once if a node that has followed this leader needs a snapshot.
+    fn report_left_behind(&mut self, vote: &Vote) {
+        let has_followed = self.check.acknowledged(&self.parts, vote).is_some();
+        if has_followed && !std::mem::replace(&mut self.is_reported, true) {
+            tracing::warn!(
+                node = self.target,
+                "a node is so far behind that the log entries it needs are purged: it gets a snapshot. A faster \
+                 link, or a higher raft.catch_up_mb, lets it catch up"
+            );
+            self.parts.metrics.left_behind_total.inc();
+        }
     }
 
     /// Sends a heartbeat on the persistent stream and waits for its response.
     async fn heartbeat(&mut self, request: AppendEntriesRequest<TypeConfig>) -> AppendResult {
         #[cfg(test)]
         let request = hooks::sending(request).await;
-        let (sent, keep_from) = (Sent::heartbeat(&request), self.parts.catching_up.kept_from());
+        let sent = Sent::heartbeat(&request);
         let max_part = self.parts.credit.part();
-        let request = peer::AppendRequest { keep_from, max_part, ..marked_request(&request, &self.parts) };
+        let request = peer::AppendRequest { max_part, ..marked_request(&request, &self.parts) };
         let exchanged = match self.kept.take() {
             Some(stream) => stream.exchange(request).await,
             None => {
@@ -397,38 +413,23 @@ impl NetSnapshot<TypeConfig> for Network {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        // openraft gives each attempt the newest snapshot, and assumes that the follower then has all of that one. So
-        // interrupted transfers are retried here, with the snapshot of which the follower already has a part.
-        let snapshot = self.parts.catching_up.sends(self.target, snapshot.snapshot);
-        let aborted = self.parts.catching_up.aborted(self.target);
-        let transfer = Transfer {
-            to: self.target,
-            client: self.client()?,
-            vote: convert::vote(&vote),
-            snapshot: snapshot.clone(),
-            fault: self.parts.fault.clone(),
-            metrics: self.parts.metrics.clone(),
-            pace: pace_for(self.target, &self.parts.state),
-        };
-        let sending = background::handle().spawn(async move { transfer.run().await });
-        let sending = AbortOnDropHandle::new(sending);
-        tokio::select! {
+        self.report_left_behind(&vote);
+        let last = snapshot.meta.last_log_id;
+        let delivery = Delivery::new(self.target, convert::vote(&vote), snapshot.snapshot);
+        let theirs = tokio::select! {
             biased;
-            closed = cancel => Err(StreamingError::Closed(closed)),
-            () = aborted.cancelled() => Err(StreamingError::Unreachable(too_far_behind())),
-            sent = sending => match sent.unwrap_or_else(|ended| Err(Status::internal(ended.to_string()))) {
-                Ok(theirs) => {
-                    let theirs = convert::raft_vote(&theirs);
-                    if theirs == vote {
-                        self.parts.catching_up.installed(self.target, &snapshot);
-                    } else {
-                        self.check.require_voter(&self.parts)?;
-                    }
-                    Ok(SnapshotResponse::new(theirs))
-                }
-                Err(status) => Err(failed(&status).into()),
-            },
+            // The transfer continues without this leadership.
+            closed = cancel => return Err(StreamingError::Closed(closed)),
+            sent = supplier::send(&self.parts, &self.member, delivery) => sent.map_err(|status| failed(&status))?,
+        };
+
+        let theirs = convert::raft_vote(&theirs);
+        if theirs != vote {
+            self.check.require_voter(&self.parts)?;
+        } else if let Some(last) = &last {
+            self.parts.incarnations.acknowledged(self.target, convert::vote(&vote), convert::log_id(last));
         }
+        Ok(SnapshotResponse::new(theirs))
     }
 }
 

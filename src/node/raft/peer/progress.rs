@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use dancu_proto::store::SnapshotManifest;
-use parking_lot::Mutex;
 use tokio::time::Instant;
+
+pub use super::receiving::Receiving;
 
 /// Minimum time between two log lines about a transfer.
 const LOG_INTERVAL: Duration = Duration::from_secs(30);
@@ -18,6 +19,8 @@ pub struct Progress {
     pub total: u64,
     /// Bytes that the receiver has.
     pub have: u64,
+    /// The id of the snapshot.
+    pub(super) id: String,
     said: Instant,
 }
 
@@ -27,7 +30,7 @@ impl Progress {
         let index = manifest.applied.as_ref().and_then(|applied| applied.log_id).map_or(0, |id| id.index);
         let total = manifest.files.iter().map(|file| file.size).sum();
         let have = manifest.files.iter().zip(have).map(|(file, have)| file.size.min(*have)).sum();
-        Self { index, total, have, said: Instant::now() }
+        Self { index, total, have, id: manifest.id.clone(), said: Instant::now() }
     }
 
     /// Adds received bytes. True when a log line is due.
@@ -44,28 +47,6 @@ impl Progress {
     pub fn said(&self) -> String {
         let percent = u128::from(self.have) * 100 / u128::from(self.total.max(1));
         format!("{percent} % of {} MiB", self.total.div_ceil(1 << 20))
-    }
-}
-
-/// The snapshot that this node is receiving, if any.
-#[derive(Default)]
-pub struct Receiving(Mutex<Option<Progress>>);
-
-impl Receiving {
-    /// Records that a transfer starts or resumes.
-    pub fn begins(&self, progress: Progress) {
-        *self.0.lock() = Some(progress);
-    }
-
-    /// Adds received bytes. Returns the progress when a log line is due.
-    pub fn add(&self, bytes: usize) -> Option<Progress> {
-        self.0.lock().as_mut().and_then(|progress| progress.add(bytes).then(|| progress.clone()))
-    }
-
-    /// The progress of the transfer to this node, which has applied the log up to `applied`. `None` once the node has applied
-    /// everything that the snapshot contains, from whatever source.
-    pub fn now(&self, applied: u64) -> Option<Progress> {
-        self.0.lock().clone().filter(|progress| progress.index > applied)
     }
 }
 

@@ -43,7 +43,7 @@ use dancu_runtime::machine::Connection;
 
 use self::acknowledging::PendingAppends;
 use self::backlog::Backlog;
-use self::installing::{install, supported};
+use self::installing::{hold_entries, install, supported};
 use crate::raft::convert::{self, Malformed};
 use crate::raft::error::Error;
 #[cfg(test)]
@@ -82,7 +82,6 @@ pub async fn serve<I: Connection>(
     let service = PeerServer::new(PeerService {
         node,
         offered: Mutex::default(),
-        installing: Arc::default(),
         refusals: Refusals::default(),
         backlog: Arc::default(),
         end: end.clone(),
@@ -116,8 +115,6 @@ struct PeerService {
     node: Arc<Node>,
     /// The last offered snapshot, until its data arrives.
     offered: Mutex<Option<Offered>>,
-    /// Locked while a snapshot is checked and installed.
-    installing: Arc<tokio::sync::Mutex<()>>,
     /// Append requests that were unreadable.
     refusals: Refusals,
     backlog: Arc<Backlog>,
@@ -125,7 +122,7 @@ struct PeerService {
     end: CancellationToken,
 }
 
-/// A snapshot offered by the leader.
+/// An offered snapshot.
 enum Offered {
     /// Its data has yet to arrive.
     Arriving(Box<Incoming>),
@@ -204,9 +201,7 @@ impl Peer for PeerService {
                 #[cfg(test)]
                 hooks::delay(hooks::Stage::Receive).await;
                 receiver.stalls.called_by(from);
-                if let Some(index) = request.keep_from {
-                    receiver.catching_up.record_kept_by_leader(index);
-                }
+                hold_entries(&receiver, &request).await?;
                 if request.max_part > 0 {
                     receiver.credit.limit_parts(request.max_part);
                 }
@@ -295,14 +290,15 @@ impl Peer for PeerService {
         let (replica, trust::Peer { id: from, .. }) = self.admit(Rpc::OfferSnapshot, &request).await?;
         let OfferSnapshotRequest { vote, manifest } = request.into_inner();
         let vote = convert::required_vote(vote.as_ref()).map_err(|e| malformed(&e))?;
-        if vote < replica.raft.metrics().borrow_watched().vote {
+        let manifest = manifest.ok_or_else(|| Status::invalid_argument("the offer has no manifest"))?;
+        let is_deposed = vote < replica.raft.metrics().borrow_watched().vote;
+        if is_deposed && !replica.receiving.continues(&manifest.id, replica.applied().unwrap_or(0)) {
             return Err(Status::failed_precondition("this node follows a later leader"));
         }
-        let manifest = manifest.ok_or_else(|| Status::invalid_argument("the offer has no manifest"))?;
         supported(&replica, &manifest)?;
         let (id, files) = (manifest.id.clone(), manifest.files.len());
         // An installation may be in progress for a sender that lost its connection before the response.
-        let _installed = self.installing.lock().await;
+        let _installed = replica.receiving.installing.lock().await;
         let held = replica.state.snapshot().filter(|held| held.manifest().id == manifest.id);
         let (have, offered) = if let Some(held) = held {
             (manifest.files.iter().map(|file| file.size).collect(), Offered::Here(held))
@@ -353,7 +349,8 @@ impl Peer for PeerService {
             here @ Offered::Here(_) => here,
         };
         // In its own task, so that a broken connection does not waste the whole transfer.
-        let (installing, metrics) = (self.installing.clone().lock_owned().await, metrics.clone());
+        let (installing, metrics) =
+            (replica.receiving.installing.clone().lock_owned().await, metrics.clone());
         let installed = tokio::spawn(async move {
             let is_new = matches!(received, Offered::Arriving(_));
             let response = install(&replica, vote, received).await;

@@ -58,7 +58,7 @@ pub struct Transfer {
     pub to: u64,
     /// The connection to it.
     pub client: Client,
-    /// The leader's vote.
+    /// The vote with which this node led when it began the transfer.
     pub vote: store::Vote,
     pub snapshot: Arc<Snapshot>,
     /// Declared when the snapshot on disk is damaged.
@@ -92,9 +92,14 @@ impl Transfer {
     /// If the receiver rejects this snapshot, if it has received nothing for a day, or if the snapshot is corrupt. Corruption is
     /// also declared as a fault of this node.
     pub async fn run(&self) -> Result<store::Vote, Status> {
+        self.run_from(None).await
+    }
+
+    /// Like [`Transfer::run`]. `have` is the response to an offer that was just made, if any.
+    pub(in crate::raft) async fn run_from(&self, mut have: Option<Vec<u64>>) -> Result<store::Vote, Status> {
         let (mut had, mut moved) = (None, Instant::now());
         loop {
-            let (status, has) = match self.attempt().await {
+            let (status, has) = match self.attempt(have.take()).await {
                 Ok(vote) => return Ok(vote),
                 Err(AttemptError::Final(status)) => return Err(status),
                 Err(AttemptError::Interrupted(status, has)) => (status, has),
@@ -113,18 +118,24 @@ impl Transfer {
         }
     }
 
-    async fn attempt(&self) -> Result<store::Vote, AttemptError> {
-        let mut client = self.client.clone();
-        let manifest = self.snapshot.offer();
-        let start = SnapshotStart { id: manifest.id.clone(), vote: Some(self.vote) };
-        let offer = OfferSnapshotRequest { vote: Some(self.vote), manifest: Some(manifest) };
-        let offered =
-            timeout(IDLE_TIMEOUT, client.offer_snapshot(offer)).await.unwrap_or_else(|_| Err(silent()));
-        let have = match offered {
-            Ok(answer) => answer.into_inner().have,
-            Err(status) if is_refusal(&status) => return Err(AttemptError::Final(status)),
-            Err(status) => return Err(AttemptError::Interrupted(status, None)),
+    /// Offers the snapshot. Returns the number of bytes of each file that the receiver has.
+    pub(in crate::raft) async fn offer(&self) -> Result<Vec<u64>, Status> {
+        let offer = OfferSnapshotRequest { vote: Some(self.vote), manifest: Some(self.snapshot.offer()) };
+        let response = timeout(IDLE_TIMEOUT, self.client.clone().offer_snapshot(offer)).await;
+        Ok(response.map_err(|_| silent())??.into_inner().have)
+    }
+
+    async fn attempt(&self, have: Option<Vec<u64>>) -> Result<store::Vote, AttemptError> {
+        let have = match have {
+            Some(have) => have,
+            None => self.offer().await.map_err(|status| match is_refusal(&status) {
+                true => AttemptError::Final(status),
+                false => AttemptError::Interrupted(status, None),
+            })?,
         };
+
+        let mut client = self.client.clone();
+        let start = SnapshotStart { id: self.snapshot.manifest().id.clone(), vote: Some(self.vote) };
         let mut progress = Progress::new(self.snapshot.manifest(), &have);
         let had = Some(progress.have);
         tracing::info!(to = self.to, snapshot = start.id, has = progress.said(), "sending a snapshot");
@@ -209,7 +220,10 @@ fn silent() -> Status {
 
 /// True if this response to an offer means that the receiver rejects this particular snapshot.
 fn is_refusal(status: &Status) -> bool {
-    matches!(status.code(), Code::Internal | Code::InvalidArgument | Code::PermissionDenied)
+    matches!(
+        status.code(),
+        Code::Internal | Code::InvalidArgument | Code::PermissionDenied | Code::FailedPrecondition
+    )
 }
 
 /// Reads and decrypts a whole file in order to verify its checksum, but returns only the part after the offset `have`.

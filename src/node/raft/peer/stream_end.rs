@@ -1,14 +1,13 @@
 //! Stream adapters that end the leader's append stream to a follower if the follower stops responding, or has fallen too far
 //! behind. openraft then opens a new stream or sends a snapshot.
 
-use std::future::ready;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
 use openraft::errors::{RPCError, Unreachable};
-use tokio_util::sync::CancellationToken;
+use tokio::sync::watch;
 
 use crate::raft::peer::network::AppendResult;
 use crate::raft::types::TypeConfig;
@@ -16,11 +15,6 @@ use crate::raft::types::TypeConfig;
 /// How long a follower's response may be pending. A follower with a hung disk keeps its connection open, and openraft would
 /// retain the whole log for it until the leader's disk is full.
 pub const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The error that ends a transfer to a node when the log that it needs is purged.
-pub fn too_far_behind() -> Unreachable<TypeConfig> {
-    Unreachable::from_string("the follower is too far behind and gets the newest snapshot")
-}
 
 /// Passes on the responses, and ends with an error if one is pending for too long. `sent` counts the requests sent so far.
 pub fn with_response_limit(
@@ -44,20 +38,59 @@ pub fn with_response_limit(
     })
 }
 
-/// Passes on the responses, and ends with an error when the leader gives up on the follower. This is necessary because openraft
-/// retains the log for a stream as long as the stream is open.
-pub fn until_aborted(
+/// Passes on the responses, and ends with an error once an entry that the follower lacks is to be purged.
+/// openraft would postpone the purge for as long as the stream is open. `matched` is the entry before the first
+/// request.
+pub fn until_purged(
     answers: impl Stream<Item = AppendResult> + Send,
-    aborted: CancellationToken,
+    matched: Option<u64>,
+    purge_upto: watch::Receiver<Option<u64>>,
 ) -> impl Stream<Item = AppendResult> + Send {
-    let end = aborted.clone();
-    let last = async move { end.is_cancelled().then(|| Err(RPCError::Unreachable(too_far_behind()))) };
-    answers.take_until(aborted.cancelled_owned()).chain(futures::stream::once(last).filter_map(ready))
+    futures::stream::unfold(Some((Box::pin(answers), matched, purge_upto)), |state| async move {
+        let (mut answers, mut matched, mut purge_upto) = state?;
+        let is_purged = async { purge_upto.wait_for(|upto| *upto > matched).await.is_ok() };
+        let answer = tokio::select! {
+            biased;
+            answer = answers.next() => answer?,
+            true = is_purged => return Some((Err(too_far_behind()), None)),
+        };
+
+        if let Ok(Ok(acknowledged)) = &answer {
+            matched = matched.max(acknowledged.map(|id| id.index));
+        }
+        Some((answer, Some((answers, matched, purge_upto))))
+    })
+}
+
+fn too_far_behind() -> RPCError<TypeConfig> {
+    RPCError::Unreachable(Unreachable::from_string("the follower is too far behind and gets a snapshot"))
 }
 
 #[cfg(test)]
 mod tests {
+    use dancu_proto::store::LogId;
+    use futures::poll;
+
     use super::*;
+    use crate::raft::convert;
+
+    #[tokio::test]
+    async fn stream_ends_when_an_entry_that_the_follower_lacks_is_purged() {
+        let (answer, answers) = tokio::sync::mpsc::unbounded_channel();
+        let answers = tokio_stream::wrappers::UnboundedReceiverStream::new(answers);
+        let purge_upto = watch::Sender::new(Some(4));
+        let mut answers = std::pin::pin!(until_purged(answers, Some(4), purge_upto.subscribe()));
+        assert!(poll!(answers.next()).is_pending());
+
+        answer.send(Ok(Ok(Some(convert::raft_log_id(&LogId { term: 1, leader_id: 1, index: 9 }))))).unwrap();
+        assert!(matches!(answers.next().await, Some(Ok(Ok(_)))));
+        purge_upto.send_replace(Some(9));
+        assert!(poll!(answers.next()).is_pending());
+
+        purge_upto.send_replace(Some(10));
+        assert!(matches!(answers.next().await, Some(Err(RPCError::Unreachable(_)))));
+        assert!(answers.next().await.is_none());
+    }
 
     #[tokio::test(start_paused = true)]
     async fn stream_to_an_unresponsive_follower_ends() {

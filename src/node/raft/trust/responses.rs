@@ -83,10 +83,9 @@ impl ResponseCheck {
     }
 
     /// The last index that the node has acknowledged to this leader, on any connection.
-    fn acknowledged(&self, parts: &Parts, vote: &Vote) -> Option<u64> {
+    pub fn acknowledged(&self, parts: &Parts, vote: &Vote) -> Option<u64> {
         let remembered = parts.incarnations.remembered(self.target);
-        let entry = remembered.acknowledged.filter(|_| remembered.vote == Some(convert::vote(vote)));
-        entry.map(|id| id.index).max(parts.catching_up.last_installed(self.target))
+        remembered.acknowledged.filter(|_| remembered.vote == Some(convert::vote(vote))).map(|id| id.index)
     }
 
     /// Fails unless the node's word counts as a voter's.

@@ -127,6 +127,7 @@ pub mod load;
 mod memory;
 mod open;
 mod options;
+mod outgoing;
 mod outlook;
 mod partial;
 mod position;
@@ -169,6 +170,7 @@ use tokio::sync::watch;
 
 use self::chain::ChainPoints;
 use self::generation::Generation;
+use self::outgoing::Outgoing;
 use self::position::Position;
 use self::staged::Tables;
 use self::tables::{RECEIPT_KEYS, Row, Table};
@@ -187,6 +189,8 @@ pub use self::generation::{look, look_with};
 #[doc(hidden)]
 pub use self::memory::Memory;
 pub use self::options::{StateObserver, StateOptions};
+#[doc(hidden)]
+pub use self::outgoing::Delivery;
 #[doc(hidden)]
 pub use self::outlook::Outlook;
 pub use self::position::FirstRevision;
@@ -230,6 +234,7 @@ struct Inner {
     mark: watch::Sender<AppliedMark>,
     points: Mutex<ChainPoints>,
     newest: Mutex<Option<Snapshot>>,
+    outgoing: Outgoing,
     /// The number of the most recently started snapshot transfer. A transfer holds this lock while it writes.
     incoming_turn: Mutex<u64>,
 }

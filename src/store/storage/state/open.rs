@@ -7,6 +7,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 use super::generation::{self, Generation};
+use super::outgoing::Outgoing;
 use super::snapshot::{self, Snapshot};
 use super::{AppliedMark, Inner, Live, StateObserver, StateOptions, StateStore, options};
 use crate::storage::error::StorageError;
@@ -35,7 +36,9 @@ impl StateStore {
         let generation = open_generation(&state, &rocks, options)?;
         let live = Live { position: generation.position()?.into(), generation };
         data_dir::reach_level(data_folder, live.position.counters.level)?;
-        let newest = newest_snapshot(&snapshots, &options.keyring)?;
+        let snapshots = complete_snapshots(&snapshots, &options.keyring)?;
+        let outgoing = Outgoing::open(data_folder, &snapshots)?;
+        let newest = keep_newest(snapshots);
         let store = Self(Arc::new(Inner {
             folder: data_folder.to_owned(),
             options: options.clone(),
@@ -47,6 +50,7 @@ impl StateStore {
             mark: watch::Sender::new(AppliedMark::default()),
             points: Mutex::default(),
             newest: Mutex::new(newest.clone()),
+            outgoing,
             incoming_turn: Mutex::new(0),
         }));
         let unproven = live.position.index();
@@ -74,24 +78,26 @@ fn open_generation(
     Ok(first)
 }
 
-/// Returns the newest complete snapshot and deletes all others.
-fn newest_snapshot(snapshots: &Path, keyring: &Arc<Keyring>) -> Result<Option<Snapshot>, StorageError> {
-    let mut newest: Option<Snapshot> = None;
+/// Loads the complete snapshots and deletes all others.
+fn complete_snapshots(snapshots: &Path, keyring: &Arc<Keyring>) -> Result<Vec<Snapshot>, StorageError> {
+    let mut complete = Vec::new();
     for name in files::names(snapshots)? {
         let folder = snapshots.join(name);
-        if snapshot::read_manifest(&folder)?.is_none() {
+        if snapshot::read_manifest(&folder)?.is_some() {
+            complete.push(Snapshot::load(folder, keyring.clone())?);
+        } else {
             files::remove_folder(&folder)?;
-            continue;
         }
-        let found = Snapshot::load(folder, keyring.clone())?;
-        let (keep, discard) = match newest.take() {
-            Some(other) if other.index() > found.index() => (other, Some(found)),
-            other => (found, other),
-        };
-        if let Some(discard) = discard {
-            discard.keep(false);
-        }
-        newest = Some(keep);
     }
-    Ok(newest)
+    Ok(complete)
+}
+
+/// Returns the newest snapshot. Each of the others is deleted, at once or when its last delivery ends.
+fn keep_newest(mut snapshots: Vec<Snapshot>) -> Option<Snapshot> {
+    snapshots.sort_by_key(Snapshot::index);
+    let newest = snapshots.pop();
+    for older in snapshots {
+        older.keep(false);
+    }
+    newest
 }

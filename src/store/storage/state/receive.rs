@@ -17,7 +17,7 @@ use dancu_encryption::{File, Files};
 use dancu_proto::store::SnapshotManifest;
 use dancu_runtime::background::{Pace, SYNC_EVERY};
 
-use super::snapshot::{MANIFEST, Snapshot};
+use super::snapshot::{MANIFEST, Snapshot, read_manifest};
 use super::{StateStore, reuse};
 use crate::storage::error::StorageError;
 use crate::storage::{files, verify};
@@ -95,10 +95,31 @@ impl StateStore {
         *last_turn += 1;
         reuse::prepare(self, &manifest)?;
         let (turn, folder) = (*last_turn, self.incoming_folder().join(&manifest.id));
-        let have =
-            manifest.files.iter().map(|file| received_len(self.files(), &folder.join(&file.name), file.size));
-        let have = have.collect::<Result<_, StorageError>>()?;
+        let have = self.received_lengths(&manifest)?;
         Ok(Incoming { store: self.clone(), turn, folder, manifest, have, open: None, pace: Pace::default() })
+    }
+
+    /// The snapshot whose transfer to this node was interrupted, if any, and the bytes of each of its files that have
+    /// arrived. Blocks.
+    #[doc(hidden)]
+    pub fn partly_received(&self) -> Result<Option<(SnapshotManifest, Vec<u64>)>, StorageError> {
+        let _no_transfer = self.0.incoming_turn.lock();
+        let incoming = self.incoming_folder();
+        // A transfer with an unreadable manifest starts over.
+        let names = files::names(&incoming)?;
+        let manifests = names.iter().filter_map(|name| read_manifest(&incoming.join(name)).ok()?);
+        let Some(manifest) = manifests.max_by_key(super::snapshot::index) else { return Ok(None) };
+        let have = self.received_lengths(&manifest)?;
+        Ok(Some((manifest, have)))
+    }
+
+    fn received_lengths(&self, manifest: &SnapshotManifest) -> Result<Vec<u64>, StorageError> {
+        let folder = self.incoming_folder().join(&manifest.id);
+        manifest
+            .files
+            .iter()
+            .map(|file| received_len(self.files(), &folder.join(&file.name), file.size))
+            .collect()
     }
 }
 

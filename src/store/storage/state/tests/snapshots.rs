@@ -5,7 +5,7 @@ use std::io::{Read, Seek, SeekFrom};
 use dancu_proto::store::SnapshotManifest;
 
 use super::*;
-use crate::storage::state::{Incoming, ReceiveError, Snapshot};
+use crate::storage::state::{Delivery, Incoming, ReceiveError, Snapshot};
 
 /// A store with some people and a snapshot of it.
 fn with_snapshot(rng: &mut ChaCha8Rng) -> (Disk, Log, Snapshot) {
@@ -290,4 +290,41 @@ fn undamaged_files_of_the_receivers_own_snapshot_are_not_sent() {
     assert!(send(&mut rng, &second, &mut incoming, |_| false));
     other.store.install(&incoming.finish().unwrap()).unwrap();
     assert_eq!(fingerprint(&other.store), fingerprint(&disk.store));
+}
+
+#[test]
+fn snapshot_is_kept_across_restarts_until_its_deliveries_end() {
+    let (disk, mut log, snapshot) = with_snapshot(&mut seeded());
+    let vote = dancu_proto::store::Vote { term: 3, node_id: 1, committed: true };
+    let id = snapshot.manifest().id.clone();
+    for to in [7, 8] {
+        disk.store.begin_delivery(&Delivery::new(to, vote, snapshot.clone())).unwrap();
+    }
+    drop(snapshot);
+    apply_one(&disk.store, log.one(create(person(999_999, "An"))));
+    let newer = disk.store.freeze().unwrap().finish().unwrap().index();
+
+    for disk in [disk.crashed(), disk.reopen()] {
+        assert_eq!(disk.store.snapshot().unwrap().index(), newer);
+        let directory = disk.folder.path().join("snapshots").join(&id);
+        let deliveries = disk.store.deliveries();
+        assert_eq!(deliveries.iter().map(|it| (it.to, it.vote)).collect::<Vec<_>>(), [(7, vote), (8, vote)]);
+        for delivery in deliveries {
+            assert!(directory.exists() && delivery.snapshot.manifest().id == id);
+            disk.store.end_delivery(&delivery).unwrap();
+        }
+        assert!(!directory.exists());
+        assert!(disk.reopen().store.deliveries().is_empty());
+    }
+}
+
+#[test]
+fn end_of_a_replaced_delivery_leaves_its_successor() {
+    let (disk, _, snapshot) = with_snapshot(&mut seeded());
+    let vote = |term| dancu_proto::store::Vote { term, node_id: 1, committed: true };
+    let [first, second] = [3, 4].map(|term| Delivery::new(7, vote(term), snapshot.clone()));
+    disk.store.begin_delivery(&first).unwrap();
+    disk.store.begin_delivery(&second).unwrap();
+    disk.store.end_delivery(&first).unwrap();
+    assert_eq!(disk.crashed().store.deliveries()[0].vote, vote(4));
 }
