@@ -34,6 +34,11 @@ impl Links {
         self.retain(|(fault, _)| fault.caller != host);
     }
 
+    /// Heals the faults of the connections among these hosts.
+    pub fn heal_within(&mut self, hosts: &[IpAddr]) {
+        self.retain(|(fault, _)| !(hosts.contains(&fault.caller) && hosts.contains(&fault.callee)));
+    }
+
     pub fn are_healthy(&self) -> bool {
         self.0.is_empty()
     }

@@ -11,6 +11,7 @@
 //! | `coverage` | the rare states that a long run must reach |
 //! | `gray` | tests that writes resume when a node keeps running with a faulty disk or port, and that the status reports it |
 //! | `faulty_learner` | tests that a learner which sends arbitrary messages changes nothing outside its assignment |
+//! | `progress` | checks that writes resume when only a majority is healed |
 //! | `catching_up` | tests that a lagging node catches up across changes of leader and restarts |
 //! | `script` | runs a cluster through a fixed sequence of faults |
 //! | `elections` | tests how long the cluster has no leader, at different latencies |
@@ -54,6 +55,7 @@ mod links;
 mod nemesis;
 mod operator;
 mod probes;
+mod progress;
 mod script;
 mod swarm;
 mod transitions;
@@ -162,6 +164,8 @@ enum Phase {
     /// One gray failure lasts until its check is complete.
     Gray,
     InjectingFaults,
+    /// One majority of the voters is healed, and all other faults last until writes have resumed.
+    HealingMajority,
     /// Faults are over, and the clients continue until the cluster has recovered.
     Healing,
     /// The clients make their last reads, and the nodes catch up.
@@ -223,14 +227,17 @@ fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
         let long = now - entered.1;
         match entered.0 {
             Phase::InjectingFaults if long < FAULT_DURATION => nemesis.step(&mut sim, now),
-            Phase::InjectingFaults => phase.set(Phase::Healing),
+            Phase::InjectingFaults => {
+                nemesis.heal_majority(&mut sim, now);
+                phase.set(Phase::HealingMajority);
+            }
             Phase::Healing => {
                 nemesis.heal_all(&mut sim, now);
                 if nemesis.is_over() && cluster.is_healthy() {
                     phase.set(Phase::Ending);
                 }
             }
-            Phase::Forming | Phase::Gray | Phase::Ending => {}
+            Phase::Forming | Phase::Gray | Phase::HealingMajority | Phase::Ending => {}
         }
         if entered.0 != Phase::InjectingFaults && long > TIMEOUT {
             return Err(format!(
@@ -262,14 +269,21 @@ async fn clients(
             .with_streams();
     gray.check(&cluster).await?;
     phase.set(Phase::InjectingFaults);
-    let working = async {
-        while phase.get() != Phase::Ending {
+    let until = async |wanted| {
+        while phase.get() != wanted {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
+    let working = async {
+        until(Phase::HealingMajority).await;
+        progress::check(&cluster).await?;
+        phase.set(Phase::Healing);
+        until(Phase::Ending).await;
+        Ok::<_, String>(())
+    };
     tokio::select! {
         biased;
-        () = working => {}
+        worked = working => worked?,
         never = operator::work(&cluster, &orders) => match never {},
     }
     *told.borrow_mut() = Some(workload.stop(true).await);

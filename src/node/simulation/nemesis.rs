@@ -1,5 +1,7 @@
 //! The nemesis, which injects and heals faults on a schedule that the seed determines.
 
+mod majority;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -68,6 +70,8 @@ pub struct Nemesis {
     links: Links,
     active: Vec<Active>,
     image: Option<Image>,
+    /// The host whose node was last replaced. Its successor may not vote yet.
+    last_replaced: Option<usize>,
     next: Duration,
     made: BTreeMap<Fault, u64>,
     /// A fault that was impossible and is tried again, and how many more such attempts the run may make.
@@ -97,6 +101,7 @@ impl Nemesis {
             links,
             active,
             image: None,
+            last_replaced: None,
             next,
             made,
             awaited: None,
@@ -377,7 +382,8 @@ impl Nemesis {
         Some(self.wipe_and_replace(sim, host, old))
     }
 
-    fn wipe_and_replace(&self, sim: &mut Sim<'_>, host: usize, old: u64) -> Undo {
+    fn wipe_and_replace(&mut self, sim: &mut Sim<'_>, host: usize, old: u64) -> Undo {
+        self.last_replaced = Some(host);
         self.cluster.crash(sim, host);
         self.cluster.wipe(host);
         self.cluster.restart(sim, host);
