@@ -3,7 +3,7 @@
 //!
 //! The two kinds of confirmation are counted separately. A round is confirmed *by votes* if a quorum still supports the leader.
 //! It is confirmed *by logs* if a quorum has no log entry beyond those that the reading node has applied. See
-//! `src/node/raft/quorum_read.rs`.
+//! `src/consensus/reads/quorum_read.rs`.
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};

@@ -150,7 +150,7 @@ impl Shared {
             }
             Err(error) => {
                 tracing::debug!(%error, "a response was withheld");
-                self.node.replica()?.check_not_draining()?;
+                self.node.replica()?.trail.check_not_draining()?;
                 Err(status::audit_unavailable())
             }
         }

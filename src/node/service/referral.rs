@@ -1,4 +1,4 @@
-//! Refers a client to the central nodes, if this node may not serve its request (see `raft::trust`).
+//! Refers a client to the central nodes, if this node may not serve its request (see `host::trust`).
 //!
 //! A referral is `NOT_READY`, on which every client tries its next endpoint. The message lists the voters' addresses, and the
 //! client library goes there even if they are not among its endpoints.
@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use super::Shared;
-use crate::raft::{Node, leader};
+use crate::raft::Node;
 
 /// After this time, a node that has used up its share tries again. The day or its assignment may have changed.
 const SHARE_RETRY: Duration = Duration::from_secs(60);
@@ -25,11 +25,12 @@ pub(super) type UsedShares = Mutex<HashMap<String, Instant>>;
 
 /// The referral, which lists the leader first.
 pub(super) fn refer(node: &Node, cause: impl Into<Message>) -> Status {
-    let raft = match node.replica() {
-        Ok(replica) => &replica.raft,
+    let replica = match node.replica() {
+        Ok(replica) => replica,
         Err(error) => return error.into(),
     };
-    let (mut members, leads) = (leader::members(raft), leader::current(raft));
+    let mut members = replica.members();
+    let leads = replica.leader();
     members.sort_by_key(|(member, _)| Some(member.node_id) != leads);
     let voters: Vec<_> =
         members.into_iter().filter_map(|(member, votes)| votes.then_some(member.client_address)).collect();
@@ -40,7 +41,7 @@ pub(super) fn refer(node: &Node, cause: impl Into<Message>) -> Status {
 impl Shared {
     /// Refers a command that the leader would not accept from this node.
     pub(super) fn check_forwarding(&self, command: &Command) -> Result<(), Status> {
-        if self.node.replica()?.may_forward(command) {
+        if self.node.replica()?.trust.may_forward(command) {
             return Ok(());
         }
         Err(match &command.context {

@@ -24,6 +24,7 @@
 
 use std::time::Duration;
 
+use dancu_consensus::RETRY_SOON;
 use dancu_messages::{Message, api};
 use dancu_proto::error::{localizable, reason_named, reject};
 use dancu_proto::registry::{ErrorReason, Rejection, StreamError};
@@ -32,9 +33,6 @@ use tonic::{Code, Status};
 use tonic_types::StatusExt;
 
 use crate::raft::{AsOfError, Error, Fault, FirstRevision, ReadError};
-
-/// The retry delay for a node that has no leader or is starting: about the duration of an election.
-const RETRY_SOON: Duration = Duration::from_millis(200);
 
 /// A rejection based on the registry's state at `revision`. The metadata includes the revision, so that the caller knows how
 /// recent that state is.
@@ -55,35 +53,6 @@ pub fn required<T>(part: Option<T>, field: &str) -> Result<T, Status> {
     part.ok_or_else(|| invalid(field, api::RPC_FIELD_REQUIRED))
 }
 
-impl From<Error> for Status {
-    fn from(error: Error) -> Self {
-        let message = error.message();
-        let answer = match error {
-            Error::NotReady(_) => Answer::new(ErrorReason::NotReady, message).retry_after(RETRY_SOON),
-            Error::NoQuorum(_) => Answer::new(ErrorReason::NoQuorum, message).retry_after(RETRY_SOON),
-            Error::Deadline(_) => Answer::new(ErrorReason::Deadline, message),
-            Error::StalenessExceeded { bound_ms } => Answer::new(ErrorReason::StalenessExceeded, message)
-                .with("staleness_bound_ms", bound_ms)
-                .retry_after(RETRY_SOON),
-            Error::RevisionFuture { current } => {
-                Answer::new(ErrorReason::RevisionFuture, message).with("current_revision", current)
-            }
-            Error::RevisionLost { last, .. } => {
-                Answer::new(ErrorReason::RevisionLost, message).with("last_revision", last)
-            }
-            Error::Overloaded { retry_after } => {
-                Answer::new(ErrorReason::Overloaded, message).retry_after(retry_after)
-            }
-            Error::Fault(_) => return out_of_service(),
-            // A retry at this node would return the same error; the caller must use another node.
-            Error::Removed => Answer::new(ErrorReason::NotReady, message),
-            Error::ClusterState(_) => Answer::new(ErrorReason::ClusterState, message),
-            Error::Invalid { field, .. } => return invalid(&field, message),
-        };
-        answer.status()
-    }
-}
-
 /// Converts a read error, such as an unavailable revision, to a status. Reports a disk failure to `fault`.
 pub fn from_read_error(error: &ReadError, fault: &Fault) -> Status {
     match error {
@@ -95,8 +64,9 @@ pub fn from_read_error(error: &ReadError, fault: &Fault) -> Status {
             Error::RevisionLost { revision: *revision, last: *last }.into()
         }
         ReadError::Storage(failed) => {
-            fault.declare(format!("a read of its state failed: {failed}"));
-            out_of_service()
+            let cause = format!("a read of its state failed: {failed}");
+            fault.declare(cause.clone());
+            Error::Fault(cause).into()
         }
     }
 }
@@ -163,12 +133,7 @@ pub fn stopping() -> Status {
 /// Logs an impossible state, which is a bug in this program, and returns `NODE_FAULT`.
 pub fn internal_bug(what: &str) -> Status {
     tracing::error!("a bug in this program: {what}");
-    out_of_service()
-}
-
-/// The node has stopped serving because of a fault.
-pub fn out_of_service() -> Status {
-    Answer::new(ErrorReason::NodeFault, api::NODE_OUT_OF_SERVICE).status()
+    Error::Fault(what.to_owned()).into()
 }
 
 /// The error that broke a stream of requests, with tonic's own errors translated.

@@ -7,7 +7,7 @@ use dancu_testkit::simulated::Effect;
 
 use super::cluster::Cluster;
 use super::script::{Script, client};
-use crate::raft::hooks;
+use dancu_consensus::hooks;
 
 /// A link on which a small snapshot takes several seconds.
 const THIN: Effect = Effect::Trickle(Duration::from_millis(30));

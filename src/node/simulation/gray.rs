@@ -178,7 +178,7 @@ async fn transfer_with_re_election(cluster: &Cluster, disk_recovers: bool) -> (b
         };
         let (replica, to) =
             (node(old).replica().unwrap().clone(), node(successor).replica().unwrap().identity.node_id);
-        let (result, winner) = futures::future::join(replica.transfer(to), disturb).await;
+        let (result, winner) = futures::future::join(replica.membership.transfer(to), disturb).await;
         hang(false);
         println!("from {old} to {successor}: {winner:?} was elected, and the result is {result:?}");
         if winner == Some(old) {

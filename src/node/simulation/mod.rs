@@ -89,7 +89,7 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use crate::raft::hooks;
+use dancu_consensus::hooks;
 use dancu_testkit::simulated;
 
 /// Duration of a tick.
@@ -208,6 +208,7 @@ fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
     let twin = twin::Twin::add(&mut sim);
     let swarm = Swarm::draw(&mut random);
     tracing::info!(?swarm);
+    hooks::set_delays(swarm::draw_delay);
     hooks::set_batch_limit(swarm.batch_limit);
     hooks::set_log_budget(swarm.log_budget);
     let mut nemesis = Nemesis::new(cluster.clone(), (distances, twin), orders, swarm, random);

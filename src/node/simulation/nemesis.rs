@@ -18,7 +18,7 @@ use super::operator::Orders;
 use super::swarm::{Swarm, pick};
 use super::transitions::{Transition, Transitions};
 use super::twin::Twin;
-use crate::raft::hooks::hold_requests;
+use dancu_consensus::hooks::hold_requests;
 use dancu_store::storage::state::Wrong;
 use dancu_testkit::simulated::{Effect, GrayFault, LinkFault, PATHS, set_delays, set_gray_fault};
 

@@ -5,7 +5,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use dancu_testkit::simulated::Stage;
+use dancu_consensus::hooks;
+use dancu_testkit::simulated::{self, Stage};
 use rand::RngExt as _;
 use rand::seq::IndexedRandom as _;
 use rand_chacha::ChaCha8Rng;
@@ -70,6 +71,16 @@ impl Swarm {
     pub fn duration(&self, random: &mut ChaCha8Rng) -> Duration {
         Duration::from_millis(random.random_range(20..self.duration_ms))
     }
+}
+
+/// Draws the delay of a stage in consensus.
+pub fn draw_delay(stage: hooks::Stage) -> Option<Duration> {
+    simulated::draw_delay(match stage {
+        hooks::Stage::Send => Stage::Send,
+        hooks::Stage::Receive => Stage::Receive,
+        hooks::Stage::Acknowledge => Stage::Acknowledge,
+        hooks::Stage::Apply => Stage::Apply,
+    })
 }
 
 pub fn pick<T: Copy, const N: usize>(random: &mut ChaCha8Rng, choices: [T; N]) -> T {

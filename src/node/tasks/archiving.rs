@@ -5,11 +5,11 @@
 //! archive, to show how fresh the backup is.
 //!
 //! Log entries are archived in files called *segments*, and small segments are later merged into larger ones. The merge reads the
-//! entries from this node's log. Log compaction (`trimming.rs`) therefore retains each entry until it has been archived and its
-//! segment has been merged.
+//! entries from this node's log. Log compaction therefore retains each entry until it has been archived and its segment has been
+//! merged (see `Archiving::last_unneeded`).
 //!
-//! If the retained entries exceed `raft.catch_up_mb`, they are purged anyway. If purging leaves a gap in the archive, the node logs an error, increments a metric and takes a new base
-//! backup immediately.
+//! If the retained entries exceed `raft.catch_up_mb`, they are purged anyway. If purging leaves a gap in the archive, the node
+//! logs an error, increments a metric and takes a new base backup immediately.
 //!
 //! A second task backs up the audit trail (see `trail`).
 
@@ -30,7 +30,10 @@ use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::raft::replica::{Replica, upgrade_after};
+use crate::tasks::audit_trail::AuditTrail;
+use crate::tasks::recovery::gate;
+use dancu_consensus::Consensus;
+use dancu_consensus::upgrade_after;
 use dancu_store::backup::{
     Archive, Archiver, BackupError, Confirmed, Owner, Place, PublicKey, SharedDisk, try_place,
 };
@@ -194,9 +197,9 @@ impl Archiving {
         format!("the backup lacks the newest records of the audit trail: {why}")
     }
 
-    /// The last entry that has been archived, and the last one that has been merged. The log must be retained after both.
-    pub fn has(&self) -> [Option<u64>; 2] {
-        self.needs.each_ref().map(|first| first.load(Ordering::Acquire).checked_sub(1))
+    /// The last entry that has been both archived and merged. The log must be retained after it.
+    pub fn last_unneeded(&self) -> Option<u64> {
+        self.needs.iter().map(|first| first.load(Ordering::Acquire)).min()?.checked_sub(1)
     }
 
     fn late_after(&self) -> Duration {
@@ -224,18 +227,18 @@ impl Archiving {
     }
 
     /// Writes the lineage, once after each start. This is not a part of opening the archive, which must work on a full disk.
-    async fn put_lineage(&self, replica: &Replica) -> Result<(), BackupError> {
+    async fn put_lineage(&self, consensus: &Consensus) -> Result<(), BackupError> {
         let Some(place) = self.place.get() else { return Ok(()) };
         let archive = Archive::of(place, &self.owner.cluster_id, &self.owner.key);
-        let confirmed_at_ms = replica.state.view().policies().recovery().map_or(0, |it| it.confirmed_at_ms);
+        let confirmed_at_ms = consensus.state.view().policies().recovery().map_or(0, |it| it.confirmed_at_ms);
         self.has_lineage
-            .get_or_try_init(|| archive.put_lineage(&replica.calls.me().lineage, confirmed_at_ms))
+            .get_or_try_init(|| archive.put_lineage(&consensus.calls.me().lineage, confirmed_at_ms))
             .await
             .copied()
     }
 
     /// Opens the archive. The location is recorded in the data directory before anything is written to it.
-    async fn open(&self, replica: &Replica) -> Result<Archiver, BackupError> {
+    async fn open(&self, consensus: &Consensus) -> Result<Archiver, BackupError> {
         let written_to = self.data_dir.join(WRITTEN_TO);
         let was_written = std::fs::read(&written_to).is_ok_and(|to| to == self.to.as_bytes());
         let archive = Archive::name(&self.owner.cluster_id, &self.owner.key);
@@ -245,49 +248,44 @@ impl Archiving {
         }
         self.examine_disk();
         self.place.get_or_init(|| place.clone());
-        let archiver = Archiver::open(&place, self.owner.clone(), first_in_log(replica)).await?;
+        let archiver = Archiver::open(&place, self.owner.clone(), first_in_log(consensus)).await?;
         self.opened.get_or_init(Moment::now);
         // Only a round from now on shows that this node has everything that another writer has archived.
-        replica.barrier.pass(Instant::now() + COMPARISON_TIMEOUT).await;
+        drop(consensus.reader.pass(Instant::now() + COMPARISON_TIMEOUT).await);
         Ok(archiver)
     }
 }
 
-/// Starts the task if this node is configured to write a backup. It ends with the replica.
-pub fn start(replica: &Arc<Replica>) {
-    if let Some(archiving) = &replica.archiving {
-        replica.metrics.backup_newest_seconds.set(now_ms() / 1000);
-        replica.metrics.backup_audit_newest_seconds.set(now_ms() / 1000);
-        let (to, weak) = (archiving.to.clone(), Arc::downgrade(replica));
-        // Not awaited, because a directory on another machine may hang forever.
-        drop(background::run(move || {
-            if let Err(why) = try_place(&to) {
-                // The first attempt to archive may be up to an hour away, and replaces this problem with its own result.
-                if let Some(archiving) =
-                    weak.upgrade().as_ref().and_then(|replica| replica.archiving.as_ref())
-                {
-                    archiving.record(why.clone(), false);
-                }
-                tracing::error!(why, "NOTHING IS BACKED UP");
-            }
-        }));
-        background::handle().spawn(archive_periodically(Arc::downgrade(replica), archiving.log_every));
-        background::handle().spawn(trail::archive_periodically(Arc::downgrade(replica), archiving.log_every));
-        tokio::spawn(
-            replica.stopping.clone().run_until_cancelled_owned(log_lateness(Arc::downgrade(replica))),
-        );
-    }
+/// Starts to back up the log and the audit trail. The tasks end when the node stops.
+pub fn start(archiving: &Arc<Archiving>, audit: &Arc<AuditTrail>) {
+    let consensus = &audit.consensus;
+    consensus.metrics.backup_newest_seconds.set(now_ms() / 1000);
+    consensus.metrics.backup_audit_newest_seconds.set(now_ms() / 1000);
+
+    // Not awaited, because a directory on another machine may hang forever.
+    let checked = archiving.clone();
+    drop(background::run(move || {
+        if let Err(why) = try_place(&checked.to) {
+            // The first attempt to archive may be up to an hour away, and replaces this problem with its own result.
+            checked.record(why.clone(), false);
+            tracing::error!(why, "NOTHING IS BACKED UP");
+        }
+    }));
+
+    background::handle().spawn(archive_periodically(Arc::downgrade(consensus), archiving.clone()));
+    background::handle().spawn(trail::archive_periodically(Arc::downgrade(audit), archiving.clone()));
+    let logging = log_lateness(Arc::downgrade(consensus), archiving.clone());
+    tokio::spawn(consensus.stopping.clone().run_until_cancelled_owned(logging));
 }
 
 /// Logs when the backup becomes late, and when it has caught up. This is a separate task, because a hung disk blocks the
 /// archiving task without an error.
-async fn log_lateness(replica: Weak<Replica>) {
-    while let Some(replica) = upgrade_after(&replica, LATE_CHECK_INTERVAL).await {
-        let Some(archiving) = &replica.archiving else { return };
+async fn log_lateness(consensus: Weak<Consensus>, archiving: Arc<Archiving>) {
+    while let Some(consensus) = upgrade_after(&consensus, LATE_CHECK_INTERVAL).await {
         let change = archiving.progress.lock().lateness_change(Moment::now(), archiving.late_after());
         match change {
             Some(true) => {
-                let BackupStatus { location, problem, .. } = archiving.status(&replica.metrics);
+                let BackupStatus { location, problem, .. } = archiving.status(&consensus.metrics);
                 tracing::warn!(location, problem, "the backup is out of date");
             }
             Some(false) => tracing::info!("the backup is up to date again"),
@@ -296,35 +294,36 @@ async fn log_lateness(replica: Weak<Replica>) {
     }
 }
 
-async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
+async fn archive_periodically(consensus: Weak<Consensus>, archiving: Arc<Archiving>) {
+    let every = archiving.log_every;
     let (mut keeper, mut failing) = (None, false);
     // The interval counts from the start of a step, so that a slow disk does not lengthen it.
     let mut begun = Instant::now();
-    while let Some(replica) = upgrade_after(&replica, every.saturating_sub(begun.elapsed())).await {
+    while let Some(consensus) = upgrade_after(&consensus, every.saturating_sub(begun.elapsed())).await {
         begun = Instant::now();
-        let Some(archiving) = replica.archiving.as_ref().filter(|_| !replica.stopping.is_cancelled()) else {
+        if consensus.stopping.is_cancelled() {
             return;
-        };
+        }
         // A node that has stopped serving may have diverged, so its state must not be backed up.
-        if replica.in_service().is_err() {
-            let text = if replica.contact.is_removed() {
+        if consensus.in_service().is_err() {
+            let text = if consensus.is_removed() {
                 "this node was removed from the cluster and writes no backup any more: set [backup] on another node"
             } else {
                 "this node is out of service and writes no backup until it is repaired"
             };
             tracing::warn!("{text}");
             archiving.record(text.to_owned(), false);
-            replica.metrics.set_background("backup", None);
+            consensus.metrics.set_background("backup", None);
             return;
         }
         // A test restore often has a copy of production's settings, and must leave no archive that could be restored by mistake.
-        if !replica.is_confirmed() {
+        if !gate::is_confirmed(&consensus) {
             archiving.record("nothing is backed up before `dancu recover confirm`".to_owned(), false);
             continue;
         }
         let before = keeper.as_ref().map(Archiver::newest_ms);
-        let done = step(&replica, archiving, &mut keeper).await;
-        replica.metrics.set_background("backup", keeper.as_ref().and_then(Archiver::writing));
+        let done = step(&consensus, &archiving, &mut keeper).await;
+        consensus.metrics.set_background("backup", keeper.as_ref().and_then(Archiver::writing));
         match done {
             Ok(problem) => {
                 if std::mem::take(&mut failing) {
@@ -334,7 +333,7 @@ async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
                 archiving.record(problem, is_fresh);
             }
             Err(error) => {
-                replica.metrics.backup_failures_total.inc();
+                consensus.metrics.backup_failures_total.inc();
                 if !std::mem::replace(&mut failing, true) {
                     tracing::warn!(%error, "archiving the log failed; it will be retried, and the log is kept meanwhile");
                 }
@@ -346,26 +345,26 @@ async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
 
 /// Archives new entries, and starts a base backup if one is due. Returns a description of what the backup lacks.
 async fn step(
-    replica: &Arc<Replica>,
+    consensus: &Consensus,
     archiving: &Archiving,
     keeper: &mut Option<Archiver>,
 ) -> Result<String, BackupError> {
     let keeper = match keeper {
         Some(keeper) => keeper,
-        None => keeper.insert(archiving.open(replica).await?),
+        None => keeper.insert(archiving.open(consensus).await?),
     };
     // Taken before the state is read, so that the state includes everything that the voters confirmed.
-    let confirmed = archiving.opened.get().and_then(|opened| confirmed(replica, *opened));
-    let end = replica.state.applied();
-    let has_quorum_match = has_quorum_match(replica, end.log_id.map_or(0, |id| id.index)).await;
+    let confirmed = archiving.opened.get().and_then(|opened| confirmed(consensus, *opened));
+    let end = consensus.state.applied();
+    let has_quorum_match = has_quorum_match(consensus, end.log_id.map_or(0, |id| id.index)).await;
     let confirmed = confirmed.filter(|_| has_quorum_match);
-    let archived = keeper.archive_log(&replica.log, first_in_log(replica), &end, confirmed).await;
-    let (metrics, needs) = (&replica.metrics, keeper.needs());
+    let archived = keeper.archive_log(&consensus.log, first_in_log(consensus), &end, confirmed).await;
+    let (metrics, needs) = (&consensus.metrics, keeper.needs());
     metrics.backup_gaps_total.inc_by(keeper.take_gaps());
     archiving.needs[0].store(needs.0, Ordering::Release);
     archiving.needs[1].store(needs.1, Ordering::Release);
     archived?;
-    archiving.put_lineage(replica).await?;
+    archiving.put_lineage(consensus).await?;
     if keeper.newest_ms() > 0 {
         metrics.backup_newest_seconds.set(keeper.newest_ms() / 1000);
     }
@@ -374,12 +373,10 @@ async fn step(
     }
     if keeper.is_base_due(&end) {
         let newer = |snapshot: &Snapshot| snapshot.index().is_some_and(|index| keeper.lacks(index));
-        match replica.state.snapshot().filter(newer) {
-            Some(snapshot) => keeper.write_base((*replica.calls.me().lineage).clone(), snapshot),
+        match consensus.state.snapshot().filter(newer) {
+            Some(snapshot) => keeper.write_base((*consensus.calls.me().lineage).clone(), snapshot),
             None => {
-                replica.flush().await;
-                // It fails only when Raft has stopped, which is handled elsewhere.
-                drop(replica.raft.trigger().snapshot().await);
+                consensus.request_snapshot().await;
             }
         }
     }
@@ -390,9 +387,9 @@ async fn step(
 
 /// Waits until a quorum is known to have had this node's state after an entry; false on a timeout. A partitioned node archives
 /// its entries regardless, because it may have the last copy of them.
-async fn has_quorum_match(replica: &Replica, index: u64) -> bool {
+async fn has_quorum_match(consensus: &Consensus, index: u64) -> bool {
     let backed = async {
-        while !replica.agreement.has_quorum_match(index) {
+        while !consensus.has_quorum_match(index) {
             sleep(POLL_INTERVAL).await;
         }
     };
@@ -400,17 +397,17 @@ async fn has_quorum_match(replica: &Replica, index: u64) -> bool {
 }
 
 /// The first entry that the log still has.
-fn first_in_log(replica: &Replica) -> u64 {
-    replica.log.purged().map_or(0, |id| id.index + 1)
+fn first_in_log(consensus: &Consensus) -> u64 {
+    consensus.log.purged().map_or(0, |id| id.index + 1)
 }
 
 /// The last point in time at which the voters confirmed that this node was up to date. `None` if no quorum has responded for
 /// several seconds, or if that was before `since`.
-fn confirmed(replica: &Replica, since: Moment) -> Option<Confirmed> {
+fn confirmed(consensus: &Consensus, since: Moment) -> Option<Confirmed> {
     let longest = since.elapsed();
-    let age = replica.barrier.age().filter(|age| *age <= longest)?;
+    let age = consensus.reader.age().filter(|age| *age <= longest)?;
     let age = u64::try_from(age.as_millis()).unwrap_or(u64::MAX);
-    let now_ms = replica.calls.clocks.agreed(&replica.raft)?;
+    let now_ms = consensus.agreed_time()?;
     Some(Confirmed { at_ms: now_ms.saturating_sub(age), now_ms })
 }
 

@@ -8,9 +8,8 @@ use dancu_runtime::machine::now_ms;
 use dancu_runtime::metrics::NodeLabels;
 use parking_lot::Mutex;
 
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::replica::Replica;
+use crate::tasks::audit_trail::AuditTrail;
+use dancu_consensus::Error;
 use dancu_store::audit::{self, Audit};
 
 /// The last measurements. The status reads these instead of the logs, which stay locked while their disk hangs.
@@ -25,13 +24,13 @@ impl Backlogs {
 }
 
 /// Measures the backlog of each log that this node has.
-pub(super) async fn measure(replica: &Replica, audit: &Arc<Audit>) -> Result<(), Error> {
-    let (logs, metrics, own) = (audit.clone(), &replica.metrics, replica.identity.node_id);
+pub(super) async fn measure(trail: &AuditTrail, audit: &Arc<Audit>) -> Result<(), Error> {
+    let (logs, metrics, own) = (audit.clone(), &trail.consensus.metrics, trail.consensus.identity.node_id);
     for log in audit::blocking(move || logs.extents()).await?? {
-        let signed = replica.state.audit_checkpoint(log.node_id)?.map_or(0, |checkpoint| checkpoint.size);
+        let signed =
+            trail.consensus.state.audit_checkpoint(log.node_id)?.map_or(0, |checkpoint| checkpoint.size);
         let backlog = if log.node_id == own {
-            let voters: Vec<u64> =
-                leader::voters(&replica.raft).into_iter().filter(|id| *id != own).collect();
+            let voters: Vec<u64> = trail.consensus.voters().into_iter().filter(|id| *id != own).collect();
             // Until a voter has called, the last committed checkpoint is the best estimate of what the voters have.
             let copied =
                 if voters.is_empty() { log.size } else { audit.fetched_by_any(&voters).unwrap_or(signed) };
@@ -46,7 +45,7 @@ pub(super) async fn measure(replica: &Replica, audit: &Arc<Audit>) -> Result<(),
             metrics.audit_carried.get_or_create(&NodeLabels { node: log.node_id }).set(log.size);
             AuditBacklog { records: log.known.max(signed).saturating_sub(log.size), age_ms: 0 }
         };
-        replica.backlogs.0.lock().insert(log.node_id, backlog);
+        trail.backlogs.0.lock().insert(log.node_id, backlog);
     }
     Ok(())
 }

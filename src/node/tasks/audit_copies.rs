@@ -13,11 +13,10 @@ use dancu_proto::registry::{AuditGap, Checkpoint, LogCoverage};
 use dancu_proto::store::AuditExcerpt;
 use tonic::Status;
 
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::peer::chunk_size::granted;
-use crate::raft::replica::Replica;
 use crate::tasks::audit_listing::Listing;
+use crate::tasks::audit_trail::AuditTrail;
+use dancu_consensus::Error;
+use dancu_consensus::peers::chunk_size::granted;
 use dancu_store::audit::log::frame;
 use dancu_store::audit::{self, Audit, AuditError, gaps};
 
@@ -25,9 +24,9 @@ use dancu_store::audit::{self, Audit, AuditError, gaps};
 ///
 /// # Errors
 /// `UNAVAILABLE` when the disk fails.
-pub async fn list(replica: &Replica) -> Result<Listing, Status> {
-    let Some(audit) = &replica.audit else { return Ok(Listing::default()) };
-    Listing::of(replica, audit).await.map_err(unavailable)
+pub async fn list(trail: &AuditTrail) -> Result<Listing, Status> {
+    let Some(audit) = &trail.audit else { return Ok(Listing::default()) };
+    Listing::of(&trail.consensus, audit).await.map_err(unavailable)
 }
 
 /// Reads an excerpt of one of those logs.
@@ -35,12 +34,12 @@ pub async fn list(replica: &Replica) -> Result<Listing, Status> {
 /// # Errors
 /// `UNAVAILABLE` when the log cannot be read.
 pub async fn read(
-    replica: &Replica,
+    trail: &AuditTrail,
     node_id: u64,
     from: u64,
     max_bytes: u32,
 ) -> Result<AuditExcerpt, Status> {
-    let audit = replica.audit.clone().ok_or_else(|| unavailable("this node has no audit log"))?;
+    let audit = trail.audit.clone().ok_or_else(|| unavailable("this node has no audit log"))?;
     let reading = audit::blocking(move || audit.excerpt(node_id, from, granted(max_bytes)));
     reading.await.map_err(unavailable)?.map_err(unavailable)
 }
@@ -50,12 +49,12 @@ pub async fn read(
 /// # Errors
 /// `UNAVAILABLE` when the log cannot be read.
 pub async fn read_own(
-    replica: &Replica,
+    trail: &AuditTrail,
     by: u64,
     request: ReadAuditRequest,
 ) -> Result<ReadAuditResponse, Status> {
     let ReadAuditRequest { from, max_bytes } = request;
-    let audit = replica.audit.clone().ok_or_else(|| unavailable("this node has no audit log"))?;
+    let audit = trail.audit.clone().ok_or_else(|| unavailable("this node has no audit log"))?;
     let segments = audit.log().map_err(unavailable)?.segments().clone();
     audit.has_fetched(by, from);
     let (size, first) = (segments.size(), segments.first());
@@ -76,8 +75,8 @@ pub(super) fn unavailable(error: impl ToString) -> Status {
     Status::unavailable(error.to_string())
 }
 
-fn is_former(replica: &Replica, node_id: u64) -> bool {
-    node_id != WRITE_LOG && node_id != replica.identity.node_id && !leader::is_member(&replica.raft, node_id)
+fn is_former(trail: &AuditTrail, node_id: u64) -> bool {
+    node_id != WRITE_LOG && node_id != trail.consensus.identity.node_id && !trail.consensus.is_member(node_id)
 }
 
 /// The newest checkpoint of another node's log for which this node can give proofs, or soon can. This is the committed one, with
@@ -86,9 +85,9 @@ fn is_former(replica: &Replica, node_id: u64) -> bool {
 ///
 /// # Errors
 /// [`Error::Fault`] when the disk fails.
-pub async fn checkpoint(replica: &Replica, node_id: u64) -> Result<Option<Checkpoint>, Error> {
-    let committed = replica.state.audit_checkpoint(node_id)?;
-    let Some(audit) = replica.audit.clone().filter(|_| is_former(replica, node_id)) else {
+pub async fn checkpoint(trail: &AuditTrail, node_id: u64) -> Result<Option<Checkpoint>, Error> {
+    let committed = trail.consensus.state.audit_checkpoint(node_id)?;
+    let Some(audit) = trail.audit.clone().filter(|_| is_former(trail, node_id)) else {
         return Ok(committed);
     };
     let choose = move || {
@@ -107,16 +106,16 @@ pub async fn checkpoint(replica: &Replica, node_id: u64) -> Result<Option<Checkp
 /// # Errors
 /// [`Error::Fault`] when the disk fails.
 pub async fn with_gaps(
-    replica: &Replica,
+    trail: &AuditTrail,
     audit: &Arc<Audit>,
     mut coverage: Vec<LogCoverage>,
 ) -> Result<Vec<LogCoverage>, Error> {
-    let ids = (1..replica.state.applied().next_node_id).filter(|node_id| is_former(replica, *node_id));
+    let ids = (1..trail.consensus.state.applied().next_node_id).filter(|node_id| is_former(trail, *node_id));
     let mut former: BTreeMap<u64, Vec<AuditGap>> = ids.map(|node_id| (node_id, Vec::new())).collect();
-    for gap in replica.calls.me().lineage.forks.iter().flat_map(|fork| &fork.audit_gaps) {
+    for gap in trail.consensus.calls.me().lineage.forks.iter().flat_map(|fork| &fork.audit_gaps) {
         former.entry(gap.node_id).and_modify(|recorded| recorded.push(gap.clone()));
     }
-    let (audit, state) = (audit.clone(), replica.state.clone());
+    let (audit, state) = (audit.clone(), trail.consensus.state.clone());
     let add = move || {
         for (node_id, recorded) in former {
             let listed = coverage.iter().position(|of| of.node_id == node_id);

@@ -10,23 +10,24 @@ use dancu_runtime::machine::now_ms;
 use dancu_store::audit::{self, Audit, AuditError};
 use dancu_store::storage::ranges::Ranges;
 
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::replica::Replica;
 use crate::tasks::audit_listing::Catalog;
+use crate::tasks::audit_trail::AuditTrail;
 use crate::tasks::{audit_copies, write_log};
+use dancu_consensus::Consensus;
+use dancu_consensus::Error;
 
 /// The coverage of all logs, with the write log last. `writes` is the size of the write log, and when that was confirmed.
 pub(super) async fn of_all(
-    replica: &Replica,
+    trail: &AuditTrail,
     audit: &Arc<Audit>,
     writes: (u64, u64),
 ) -> Result<Vec<LogCoverage>, Error> {
-    let members = leader::members(&replica.raft).into_iter().map(|(member, _)| (member.node_id, member.name));
-    let (names, logs, catalog) = (members.collect(), audit.clone(), Catalog::of(replica)?);
+    let consensus = &trail.consensus;
+    let members = consensus.members().into_iter().map(|(member, _)| (member.node_id, member.name));
+    let (names, logs, catalog) = (members.collect(), audit.clone(), Catalog::of(consensus)?);
     let (coverage, mut unsearched) = audit::blocking(move || of_nodes(&logs, &catalog, names)).await??;
-    let mut coverage = audit_copies::with_gaps(replica, audit, coverage).await?;
-    coverage.push(write_log::coverage(replica, audit, writes).await?);
+    let mut coverage = audit_copies::with_gaps(trail, audit, coverage).await?;
+    coverage.push(write_log::coverage(consensus, audit, writes).await?);
     for of in &mut coverage {
         // A lost end has no last position.
         let reported = of
@@ -35,7 +36,7 @@ pub(super) async fn of_all(
             .map(|gap| gap.from_position..if gap.open_ended { u64::MAX } else { gap.until_position });
         let unsearched = unsearched.remove(&of.node_id).unwrap_or_default().without(&reported.collect());
         for records in unsearched.iter() {
-            let gap = gap(replica, of.node_id, records)?;
+            let gap = gap(consensus, of.node_id, records)?;
             of.gaps.push(AuditGap { name: of.name.clone(), ..gap });
         }
     }
@@ -43,12 +44,12 @@ pub(super) async fn of_all(
 }
 
 /// Describes records that this node cannot search.
-pub(super) fn gap(replica: &Replica, node_id: u64, records: Range<u64>) -> Result<AuditGap, Error> {
-    let entry = |position| replica.state.audit_entry(node_id, position);
+pub(super) fn gap(consensus: &Consensus, node_id: u64, records: Range<u64>) -> Result<AuditGap, Error> {
+    let entry = |position| consensus.state.audit_entry(node_id, position);
     let (first, last) =
         (entry(records.start)?.filter(|it| it.first <= records.start), entry(records.end - 1)?);
     // A restore or a recovery has reported the loss of records from before it.
-    let me = replica.calls.me();
+    let me = consensus.calls.me();
     let lost = me.lineage.forks.iter().flat_map(|fork| &fork.audit_gaps).find(|lost| {
         let reaches = lost.open_ended && last.as_ref().is_some_and(|it| it.dated_ms <= lost.until_ms);
         lost.node_id == node_id

@@ -19,9 +19,9 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 
-use crate::raft::leader;
-use crate::raft::replica::Replica;
+use crate::tasks::audit_calls;
 use crate::tasks::audit_listing::Listing;
+use crate::tasks::audit_trail::AuditTrail;
 use dancu_store::audit::{self, Audit};
 
 /// Timeout for one chunk. Only a sudden loss of bandwidth, or a release that ignores the requested size, comes close to it.
@@ -85,15 +85,16 @@ impl Transfers {
     }
 
     /// Asks a member which records it has, unless it hangs.
-    pub(super) async fn list(&self, replica: &Replica, member: &Member) -> Option<Arc<Listing>> {
+    pub(super) async fn list(&self, trail: &AuditTrail, member: &Member) -> Option<Arc<Listing>> {
         if self.is_hung(member.node_id) {
             return None;
         }
-        self.ask(replica, member).await.ok()
+        self.ask(trail, member).await.ok()
     }
 
-    async fn ask(&self, replica: &Replica, member: &Member) -> Result<Arc<Listing>, Status> {
-        let listing = Arc::new(Listing(replica.calls.list_audit_logs(member, LIST_TIMEOUT).await?));
+    async fn ask(&self, trail: &AuditTrail, member: &Member) -> Result<Arc<Listing>, Status> {
+        let listing =
+            Arc::new(Listing(audit_calls::list(&trail.consensus.calls, member, LIST_TIMEOUT).await?));
         self.listings.lock().insert(member.node_id, (Instant::now(), listing.clone()));
         Ok(listing)
     }
@@ -114,17 +115,17 @@ impl Transfers {
 
 /// Starts a transfer from each member as soon as its previous one has ended, and waits until `deadline` for those whose
 /// member does not hang.
-pub(super) async fn fetch(replica: &Arc<Replica>, audit: &Arc<Audit>, deadline: Instant) {
+pub(super) async fn fetch(trail: &Arc<AuditTrail>, audit: &Arc<Audit>, deadline: Instant) {
     // The voters could never catch up with copies that keep growing.
-    if replica.draining.is_active() {
+    if trail.draining.is_active() {
         return;
     }
     let mut transfers = Vec::new();
-    for (member, _) in leader::others(&replica.raft) {
+    for (member, _) in trail.consensus.others() {
         let copies = (member.role() == NodeRole::Central).then_some(Subject::Copies);
         for subject in copies.into_iter().chain([Subject::OwnLog]) {
-            let transfer = transfer(replica.clone(), audit.clone(), member.clone(), subject);
-            if replica.transfers.is_hung(member.node_id) {
+            let transfer = transfer(trail.clone(), audit.clone(), member.clone(), subject);
+            if trail.transfers.is_hung(member.node_id) {
                 // The first poll starts it, unless the previous one still runs.
                 transfer.now_or_never();
             } else {
@@ -135,13 +136,13 @@ pub(super) async fn fetch(replica: &Arc<Replica>, audit: &Arc<Audit>, deadline: 
     drop(timeout_at(deadline, join_all(transfers)).await);
 }
 
-async fn transfer(replica: Arc<Replica>, audit: Arc<Audit>, source: Member, subject: Subject) {
-    let lock = replica.transfers.running.lock().entry((source.node_id, subject)).or_default().clone();
+async fn transfer(trail: Arc<AuditTrail>, audit: Arc<Audit>, source: Member, subject: Subject) {
+    let lock = trail.transfers.running.lock().entry((source.node_id, subject)).or_default().clone();
     let running = lock.lock_owned().await;
-    let task = replica.stopping.clone().run_until_cancelled_owned(async move {
+    let task = trail.consensus.stopping.clone().run_until_cancelled_owned(async move {
         let outcome = match subject {
-            Subject::OwnLog => fetch_own_log(&replica, &audit, &source).await,
-            Subject::Copies => fetch_copies(&replica, &audit, &source).await,
+            Subject::OwnLog => fetch_own_log(&trail, &audit, &source).await,
+            Subject::Copies => fetch_copies(&trail, &audit, &source).await,
         };
         if let Err(error) = outcome {
             tracing::debug!(node_id = source.node_id, ?subject, %error, "fetching audit records failed");
@@ -152,17 +153,19 @@ async fn transfer(replica: Arc<Replica>, audit: Arc<Audit>, source: Member, subj
 }
 
 /// Fetches all missing records of a member's log.
-async fn fetch_own_log(replica: &Replica, audit: &Arc<Audit>, member: &Member) -> Result<(), Failure> {
+async fn fetch_own_log(trail: &AuditTrail, audit: &Arc<Audit>, member: &Member) -> Result<(), Failure> {
     let (node_id, mut goal, mut has_asked_voters) = (member.node_id, None, false);
     loop {
-        let held = open_copy(replica, audit, node_id).await?;
-        let response =
-            replica.transfers.watch(node_id, replica.calls.read_audit(member, held, CHUNK_TIMEOUT)).await?;
+        let held = open_copy(trail, audit, node_id).await?;
+        let response = trail
+            .transfers
+            .watch(node_id, trail.consensus.calls.read_audit(member, held, CHUNK_TIMEOUT))
+            .await?;
         let (copies, first, size) = (audit.clone(), response.first, response.size);
         let is_far_behind = member.role() == NodeRole::Provincial && size.saturating_sub(held) > FAR_BEHIND;
         if (first > held || is_far_behind) && !std::mem::replace(&mut has_asked_voters, true) {
-            catch_up_with_voters(replica, audit, node_id).await;
-            if open_copy(replica, audit, node_id).await? > held {
+            catch_up_with_voters(trail, audit, node_id).await;
+            if open_copy(trail, audit, node_id).await? > held {
                 continue;
             }
         }
@@ -174,49 +177,49 @@ async fn fetch_own_log(replica: &Replica, audit: &Arc<Audit>, member: &Member) -
                 .await??;
             continue;
         }
-        let (last, is_empty) = (replica.state.audit_checkpoint(node_id)?, response.frames.is_empty());
+        let (last, is_empty) = (trail.consensus.state.audit_checkpoint(node_id)?, response.frames.is_empty());
         let take = move || copies.archive().take(node_id, held, &response.frames, size, last.as_ref());
         if audit::blocking(take).await?? >= *goal.get_or_insert(size) || is_empty {
-            replica.transfers.caught_up.lock().insert(node_id, Instant::now());
+            trail.transfers.caught_up.lock().insert(node_id, Instant::now());
             return Ok(());
         }
     }
 }
 
 /// Returns the size of a copy. The first call opens it, which may take a while.
-async fn open_copy(replica: &Replica, audit: &Arc<Audit>, node_id: u64) -> Result<u64, Failure> {
-    let (copies, head) = (audit.clone(), replica.state.audit_head(node_id)?);
+async fn open_copy(trail: &AuditTrail, audit: &Arc<Audit>, node_id: u64) -> Result<u64, Failure> {
+    let (copies, head) = (audit.clone(), trail.consensus.state.audit_head(node_id)?);
     Ok(audit::blocking(move || copies.open_copy(node_id, &head)).await??)
 }
 
 /// Fetches what the other voters have of a log, beginning with the one whose copy starts earliest.
-pub(super) async fn catch_up_with_voters(replica: &Replica, audit: &Arc<Audit>, node_id: u64) {
-    let voters = leader::others(&replica.raft).filter(|(voter, votes)| *votes && voter.node_id != node_id);
+pub(super) async fn catch_up_with_voters(trail: &AuditTrail, audit: &Arc<Audit>, node_id: u64) {
+    let voters = trail.consensus.others().filter(|(voter, votes)| *votes && voter.node_id != node_id);
     let listing = voters.map(|(voter, _)| async move {
-        let copy = *replica.transfers.list(replica, &voter).await?.log(node_id)?;
+        let copy = *trail.transfers.list(trail, &voter).await?.log(node_id)?;
         Some((voter, copy))
     });
     let mut copies: Vec<_> = join_all(listing).await.into_iter().flatten().collect();
     copies.sort_by_key(|(_, copy)| copy.first);
-    let _turn = replica.transfers.copying.lock().await;
+    let _turn = trail.transfers.copying.lock().await;
     for (voter, copy) in copies {
-        if let Err(error) = fetch_copy(replica, audit, &voter, copy).await {
+        if let Err(error) = fetch_copy(trail, audit, &voter, copy).await {
             tracing::debug!(node_id, %error, "fetching audit records from a voter failed");
         }
     }
 }
 
 /// Fetches what a central node has of the logs whose writers do not supply them.
-async fn fetch_copies(replica: &Replica, audit: &Arc<Audit>, central: &Member) -> Result<(), Failure> {
-    let listing = replica.transfers.ask(replica, central).await?;
-    let _turn = replica.transfers.copying.lock().await;
+async fn fetch_copies(trail: &AuditTrail, audit: &Arc<Audit>, central: &Member) -> Result<(), Failure> {
+    let listing = trail.transfers.ask(trail, central).await?;
+    let _turn = trail.transfers.copying.lock().await;
     let mut outcome = Ok(());
     for log in listing.0.logs.iter().copied() {
         let is_supplied =
-            replica.transfers.caught_up.lock().get(&log.node_id).is_some_and(|at| at.elapsed() < RECENTLY);
-        if !is_supplied && ![replica.identity.node_id, central.node_id].contains(&log.node_id) {
+            trail.transfers.caught_up.lock().get(&log.node_id).is_some_and(|at| at.elapsed() < RECENTLY);
+        if !is_supplied && ![trail.consensus.identity.node_id, central.node_id].contains(&log.node_id) {
             // One unusable log must not prevent fetching the others.
-            outcome = outcome.and(fetch_copy(replica, audit, central, log).await);
+            outcome = outcome.and(fetch_copy(trail, audit, central, log).await);
         }
     }
     outcome
@@ -224,16 +227,16 @@ async fn fetch_copies(replica: &Replica, audit: &Arc<Audit>, central: &Member) -
 
 /// Fetches the records and checkpoints that a central node's copy has beyond this node's copy.
 async fn fetch_copy(
-    replica: &Replica,
+    trail: &AuditTrail,
     audit: &Arc<Audit>,
     central: &Member,
     theirs: AuditLogExtent,
 ) -> Result<(), Failure> {
     let (node_id, mut last) = (theirs.node_id, None);
     if theirs.size > 0 {
-        open_copy(replica, audit, node_id).await?;
+        open_copy(trail, audit, node_id).await?;
     }
-    if leader::is_member(&replica.raft, node_id) {
+    if trail.consensus.is_member(node_id) {
         let copies = audit.clone();
         audit::blocking(move || copies.archive().observe(node_id, theirs.known, theirs.known_at_ms))
             .await??;
@@ -247,13 +250,14 @@ async fn fetch_copy(
         if from >= theirs.size || last.replace(from) == Some(from) {
             return Ok(());
         }
-        let excerpt = replica.calls.read_audit_excerpt(central, node_id, from, CHUNK_TIMEOUT).await?;
+        let excerpt =
+            audit_calls::read_excerpt(&trail.consensus.calls, central, node_id, from, CHUNK_TIMEOUT).await?;
         if own.size == 0 && excerpt.first > theirs.first {
             // A copy that began after them would take them for expired, and the catalog might then skip them.
             return Err(format!("that node cannot read the first records of log {node_id}").into());
         }
         let (key, copies) =
-            (replica.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key, audit.clone());
+            (trail.consensus.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key, audit.clone());
         audit::blocking(move || copies.extend_copy(node_id, &excerpt, theirs.size, &key)).await??;
     }
 }

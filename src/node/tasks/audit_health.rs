@@ -11,12 +11,11 @@ use dancu_store::storage::ranges::Ranges;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::replica::Replica;
 use crate::tasks::audit_coverage;
 use crate::tasks::audit_listing::Catalog;
 use crate::tasks::audit_sync::is_central;
+use crate::tasks::audit_trail::AuditTrail;
+use dancu_consensus::Error;
 
 /// A voter is behind if it cannot search records that another voter has had for this long.
 const BEHIND_AFTER: Duration = Duration::from_mins(1);
@@ -86,14 +85,15 @@ fn examine(audit: &Audit, catalog: &Catalog, is_central: bool) -> Result<Vec<Exa
 }
 
 /// Updates this node's problems.
-pub(super) async fn check(replica: &Replica, audit: &Arc<Audit>) -> Result<(), Error> {
-    let (logs, catalog, is_central) = (audit.clone(), Catalog::of(replica)?, is_central(replica));
+pub(super) async fn check(trail: &AuditTrail, audit: &Arc<Audit>) -> Result<(), Error> {
+    let (logs, catalog, is_central) =
+        (audit.clone(), Catalog::of(&trail.consensus)?, is_central(&trail.consensus));
     let examined = audit::blocking(move || examine(&logs, &catalog, is_central)).await??;
-    let voters = leader::others(&replica.raft).filter(|(_, votes)| *votes);
-    let listings: Vec<_> = voters.filter_map(|(voter, _)| replica.transfers.listing(voter.node_id)).collect();
+    let voters = trail.consensus.others().filter(|(_, votes)| *votes);
+    let listings: Vec<_> = voters.filter_map(|(voter, _)| trail.transfers.listing(voter.node_id)).collect();
     let (mut damaged, mut missing, mut behind, mut count) = (Vec::new(), Vec::new(), Vec::new(), 0);
     for log in examined {
-        let name = match replica.state.node(log.node_id)? {
+        let name = match trail.consensus.state.node(log.node_id)? {
             Some(row) => format!("{} (node {})", row.name, log.node_id),
             None if log.node_id == WRITE_LOG => "the write log".to_owned(),
             None => format!("node {}", log.node_id),
@@ -101,18 +101,18 @@ pub(super) async fn check(replica: &Replica, audit: &Arc<Audit>) -> Result<(), E
         let mut longest =
             listings.iter().filter_map(|it| it.log(log.node_id)).map(|it| it.size).fold(log.size, u64::max);
         if log.node_id == WRITE_LOG {
-            longest = replica.state.recorded_writes();
+            longest = trail.consensus.state.recorded_writes();
         }
         if let Some(why) = &log.failure {
             damaged.push(format!("{name}: {why}"));
         } else if !log.damaged.is_empty() {
             damaged.push(format!("{} records of {name}", log.damaged.count()));
-        } else if is_central && replica.audit_health.is_behind(&log, longest) {
+        } else if is_central && trail.health.is_behind(&log, longest) {
             behind.push(name.clone());
         }
         let before = count;
         for records in log.missing.iter() {
-            let gap = audit_coverage::gap(replica, log.node_id, records)?;
+            let gap = audit_coverage::gap(&trail.consensus, log.node_id, records)?;
             count += if gap.unavailable { gap.until_position - gap.from_position } else { 0 };
         }
         missing.extend((count > before).then_some(name));
@@ -138,7 +138,7 @@ pub(super) async fn check(replica: &Replica, audit: &Arc<Audit>) -> Result<(), E
             )
         }),
     ];
-    *replica.audit_health.problems.lock() = found.into_iter().flatten().collect();
+    *trail.health.problems.lock() = found.into_iter().flatten().collect();
     Ok(())
 }
 

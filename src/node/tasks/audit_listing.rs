@@ -10,9 +10,9 @@ use dancu_store::audit::{self, Audit, Segments};
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::ranges::Ranges;
 
-use crate::raft::error::Error;
-use crate::raft::replica::Replica;
 use crate::tasks::audit_sync::is_central;
+use dancu_consensus::Consensus;
+use dancu_consensus::Error;
 
 /// A node's description of its logs.
 #[derive(Clone, Debug, Default)]
@@ -20,8 +20,8 @@ pub struct Listing(pub ListAuditLogsResponse);
 
 impl Listing {
     /// Describes the logs on this node, except the write log.
-    pub async fn of(replica: &Replica, audit: &Arc<Audit>) -> Result<Self, Error> {
-        let (catalog, audit) = (Catalog::of(replica)?, audit.clone());
+    pub async fn of(consensus: &Consensus, audit: &Arc<Audit>) -> Result<Self, Error> {
+        let (catalog, audit) = (Catalog::of(consensus)?, audit.clone());
         let describe = move || {
             let (logs, mut missing) = (audit.extents()?, Vec::new());
             for node_id in logs.iter().map(|log| log.node_id) {
@@ -61,13 +61,13 @@ pub struct Catalog {
 }
 
 impl Catalog {
-    pub fn of(replica: &Replica) -> Result<Self, StorageError> {
-        let mut heads = replica.state.audit_heads()?;
+    pub fn of(consensus: &Consensus) -> Result<Self, StorageError> {
+        let mut heads = consensus.state.audit_heads()?;
         // Earlier releases deleted records of the write log without a catalog.
-        let deleted = replica.state.write_log_start()?.first;
+        let deleted = consensus.state.write_log_start()?.first;
         let writes = heads.entry(WRITE_LOG).or_default();
         writes.expired = writes.expired.max(deleted);
-        Ok(Self { heads, is_central: is_central(replica) })
+        Ok(Self { heads, is_central: is_central(consensus) })
     }
 
     /// The head of a log, which is empty before its first segment.

@@ -25,13 +25,13 @@ use dancu_runtime::background::Pace;
 use dancu_runtime::config::AuditConfig;
 use tokio::time::Instant;
 
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::node::Node;
-use crate::raft::replica::{Replica, upgrade_after};
 use crate::tasks::audit_fetch::fetch;
 use crate::tasks::audit_listing::Catalog;
+use crate::tasks::audit_trail::AuditTrail;
 use crate::tasks::{audit_backlog, audit_coverage, audit_health, draining, write_log};
+use dancu_consensus::Consensus;
+use dancu_consensus::Error;
+use dancu_consensus::upgrade_after;
 use dancu_store::audit::{self, Audit, AuditError, Segments};
 use dancu_store::receipt::Keyring;
 use dancu_store::storage::encryption::Rewrite;
@@ -52,11 +52,11 @@ const COPY_TIMEOUT: Duration = Duration::from_secs(2);
 /// The bytes of each log that one round or one search indexes. A longer backlog shows in the coverage.
 const INDEXED_BYTES: usize = 32 << 20;
 
-/// Starts the tasks that sign checkpoints and fetch records. They end with the replica.
-pub fn start(replica: &Arc<Replica>, config: &AuditConfig) {
-    if replica.audit.is_some() {
-        tokio::spawn(sign(Arc::downgrade(replica), Duration::from_millis(config.checkpoint_interval_ms)));
-        tokio::spawn(fetch_and_index(Arc::downgrade(replica)));
+/// Starts the tasks that sign checkpoints and fetch records. They end with their owner.
+pub fn start(trail: &Arc<AuditTrail>, config: &AuditConfig) {
+    if trail.audit.is_some() {
+        tokio::spawn(sign(Arc::downgrade(trail), Duration::from_millis(config.checkpoint_interval_ms)));
+        tokio::spawn(fetch_and_index(Arc::downgrade(trail)));
     }
 }
 
@@ -70,22 +70,22 @@ pub(crate) fn rewrite_disabled(data: &Path, files: &Files, pace: &mut Pace) -> R
     audit::stale::rewrite_unused(data, files, pace)
 }
 
-async fn sign(replica: Weak<Replica>, interval: Duration) {
+async fn sign(trail: Weak<AuditTrail>, interval: Duration) {
     // The previous run may have left unsigned records, which can be neither proved nor sealed.
     let mut pause = interval / 10;
-    while let Some(replica) = upgrade_after(&replica, pause).await {
+    while let Some(trail) = upgrade_after(&trail, pause).await {
         pause = interval;
-        let Some(audit) = &replica.audit else { return };
-        if audit.closed().is_some() || replica.in_service().is_err() {
+        let Some(audit) = &trail.audit else { return };
+        if audit.closed().is_some() || trail.consensus.in_service().is_err() {
             continue;
         }
-        if let Err(error) = checkpoint(&replica, audit, Instant::now() + TIMEOUT).await {
+        if let Err(error) = checkpoint(&trail.consensus, audit, Instant::now() + TIMEOUT).await {
             tracing::debug!(%error, "signing a checkpoint of the audit log failed; it will be retried");
         }
-        if !is_central(&replica) {
+        if !is_central(&trail.consensus) {
             continue;
         }
-        match write_log::checkpoint(&replica, audit, Instant::now() + TIMEOUT).await {
+        match write_log::checkpoint(&trail.consensus, audit, Instant::now() + TIMEOUT).await {
             Ok(_) => {}
             Err(Error::Fault(error)) => tracing::warn!(%error, "this node cannot sign the write log"),
             Err(error) => tracing::debug!(%error, "signing the write log failed; it will be retried"),
@@ -99,28 +99,28 @@ async fn sign(replica: Weak<Replica>, interval: Duration) {
 /// # Errors
 /// As [`Replica::write`]; [`Error::Fault`] when the log contradicts the cluster's checkpoint.
 pub async fn checkpoint(
-    replica: &Replica,
+    consensus: &Consensus,
     audit: &Arc<Audit>,
     deadline: Instant,
 ) -> Result<Option<Checkpoint>, Error> {
     let id = audit.owner().node_id;
-    let known = || replica.state.audit_checkpoint(id);
+    let known = || consensus.state.audit_checkpoint(id);
     let (signer, last) = (audit.clone(), known()?);
     let before = last.clone();
     let signed = audit::blocking(move || signer.checkpoint(before.as_ref())).await?;
-    let Some(signed) = signed.map_err(|error| closed(replica, audit, &error))? else { return Ok(last) };
-    commit(replica, signed, known, deadline).await.map(Some)
+    let Some(signed) = signed.map_err(|error| closed(consensus, audit, &error))? else { return Ok(last) };
+    commit(consensus, signed, known, deadline).await.map(Some)
 }
 
 /// Commits a checkpoint and returns it, or a newer one. `known` reads the signer's last accepted checkpoint of that log.
 pub(super) async fn commit(
-    replica: &Replica,
+    consensus: &Consensus,
     signed: Checkpoint,
     known: impl Fn() -> Result<Option<Checkpoint>, StorageError>,
     deadline: Instant,
 ) -> Result<Checkpoint, Error> {
     let op = Some(Op::AuditCheckpoint(signed.clone()));
-    let reply = replica.write(Command { op, ..Command::default() }, deadline).await?;
+    let reply = consensus.writer.write(Command { op, ..Command::default() }, deadline).await?;
     match reply.reply {
         Some(reply::Reply::Checkpointed(_)) => Ok(signed),
         refused => {
@@ -131,44 +131,44 @@ pub(super) async fn commit(
     }
 }
 
-fn closed(replica: &Replica, audit: &Audit, error: &AuditError) -> Error {
+fn closed(consensus: &Consensus, audit: &Audit, error: &AuditError) -> Error {
     if audit.closed().is_some() {
-        replica.metrics.audit_closed.set(1);
+        consensus.metrics.audit_closed.set(1);
         tracing::error!(%error, "this node no longer serves reads");
     }
     Error::Fault(error.to_string())
 }
 
 /// True if this node is a voter. Voters keep copies of the audit logs of all nodes.
-pub fn is_central(replica: &Replica) -> bool {
-    leader::voters(&replica.raft).contains(&replica.identity.node_id)
+pub fn is_central(consensus: &Consensus) -> bool {
+    consensus.voters().contains(&consensus.identity.node_id)
 }
 
 /// Periodically fetches records, indexes them, and examines the logs.
-async fn fetch_and_index(replica: Weak<Replica>) {
+async fn fetch_and_index(trail: Weak<AuditTrail>) {
     // The last error, kept so that it is logged once and not every second.
     let mut last_error = String::new();
-    while let Some(replica) = upgrade_after(&replica, FETCH_INTERVAL).await {
-        let Some(audit) = replica.audit.clone() else { return };
-        if replica.in_service().is_err() {
+    while let Some(trail) = upgrade_after(&trail, FETCH_INTERVAL).await {
+        let Some(audit) = trail.audit.clone() else { return };
+        if trail.consensus.in_service().is_err() {
             continue;
         }
         let reopening = audit.clone();
         drop(audit::blocking(move || reopening.reopen()).await);
-        draining::resume_if_abandoned(&replica, &audit).await;
-        let central = is_central(&replica);
+        draining::resume_if_abandoned(&trail, &audit).await;
+        let central = is_central(&trail.consensus);
         let mut maintained = Ok(());
         if central {
-            fetch(&replica, &audit, Instant::now() + TRANSFER_WAIT).await;
-            maintained = maintain_write_log(&replica, &audit).await;
+            fetch(&trail, &audit, Instant::now() + TRANSFER_WAIT).await;
+            maintained = maintain_write_log(&trail, &audit).await;
         }
-        maintained = maintained.and(audit_backlog::measure(&replica, &audit).await);
+        maintained = maintained.and(audit_backlog::measure(&trail, &audit).await);
         if central {
             maintained = maintained.and(index(&audit).await);
         }
-        let error = maintained.and(audit_health::check(&replica, &audit).await).err();
+        let error = maintained.and(audit_health::check(&trail, &audit).await).err();
         let error = error.map(|error| error.to_string()).unwrap_or_default();
-        if !error.is_empty() && error != last_error && !replica.stopping.is_cancelled() {
+        if !error.is_empty() && error != last_error && !trail.consensus.stopping.is_cancelled() {
             tracing::warn!(error, "maintaining the audit logs failed; it will be retried");
         }
         last_error = error;
@@ -181,43 +181,28 @@ async fn index(audit: &Arc<Audit>) -> Result<(), Error> {
 }
 
 /// Copies the new records of the write log, and deletes the expired ones from the state, for a limited time.
-async fn maintain_write_log(replica: &Replica, audit: &Arc<Audit>) -> Result<(), Error> {
+async fn maintain_write_log(trail: &AuditTrail, audit: &Arc<Audit>) -> Result<(), Error> {
     let deadline = Instant::now() + COPY_TIMEOUT;
-    write_log::copy(replica, audit, deadline).await?;
-    let expired = replica.state.audit_head(WRITE_LOG)?.expired;
-    while expired > 0 && Instant::now() < deadline && write_log::retain(replica, expired).await? {}
+    write_log::copy(&trail.consensus, audit, deadline).await?;
+    let expired = trail.consensus.state.audit_head(WRITE_LOG)?.expired;
+    while expired > 0 && Instant::now() < deadline && write_log::retain(&trail.consensus, expired).await? {}
     Ok(())
 }
 
-impl Node {
+impl AuditTrail {
     /// This node's newest checkpoint of the write log, which covers all acknowledged writes if they can be copied in time.
     ///
     /// # Errors
     /// As [`Node::fetch_audit`] and [`Replica::write`].
     pub(crate) async fn write_log_checkpoint(&self, deadline: Instant) -> Result<Option<Checkpoint>, Error> {
-        let (replica, audit) = self.central_audit()?;
-        write_log::catch_up(replica, audit, deadline.min(Instant::now() + COPY_TIMEOUT)).await;
-        write_log::checkpoint(replica, audit, deadline).await
+        let audit = self.central_audit()?;
+        write_log::catch_up(&self.consensus, audit, deadline.min(Instant::now() + COPY_TIMEOUT)).await;
+        write_log::checkpoint(&self.consensus, audit, deadline).await
     }
 
     /// The first record of a log that this node must have. The earlier ones have expired.
     pub(crate) fn first_audit_record(&self, node_id: u64, log: &Segments) -> Result<u64, Error> {
-        Ok(Catalog::of(self.replica()?)?.first(node_id, log))
-    }
-
-    /// The replica and the audit trail of a central node.
-    pub(super) fn central_audit(&self) -> Result<(&Arc<Replica>, &Arc<Audit>), Error> {
-        let replica = self.replica()?;
-        let Some(audit) = &replica.audit else {
-            return Err(Error::ClusterState("this node has no audit log".to_owned()));
-        };
-        if !is_central(replica) {
-            let members = leader::members(&replica.raft).into_iter().filter(|(_, voter)| *voter);
-            let names: Vec<String> = members.map(|(member, _)| member.name).collect();
-            let names = names.join(", ");
-            return Err(Error::ClusterState(format!("this node has only its own log: query one of {names}")));
-        }
-        Ok((replica, audit))
+        Ok(Catalog::of(&self.consensus)?.first(node_id, log))
     }
 
     /// Fetches new audit records from the other nodes that can be reached by `deadline`, and returns how much of each log is
@@ -226,19 +211,19 @@ impl Node {
     /// # Errors
     /// [`Error::ClusterState`] if this node has no audit log, or is a learner and therefore has only its own; [`Error::Fault`] if
     /// the disk fails.
-    pub async fn fetch_audit(&self, deadline: Instant) -> Result<Vec<LogCoverage>, Error> {
-        let (replica, audit) = self.central_audit()?;
+    pub async fn fetch_all(self: &Arc<Self>, deadline: Instant) -> Result<Vec<LogCoverage>, Error> {
+        let audit = self.central_audit()?;
         // Boxed, because these futures are too deeply nested for the compiler to lay them out within a call.
         let (reads, writes) = (
-            Box::pin(fetch(replica, audit, deadline)),
-            Box::pin(write_log::catch_up(replica, audit, deadline)),
+            Box::pin(fetch(self, audit, deadline)),
+            Box::pin(write_log::catch_up(&self.consensus, audit, deadline)),
         );
         let ((), writes) = tokio::join!(reads, writes);
-        Box::pin(audit_backlog::measure(replica, audit)).await?;
+        Box::pin(audit_backlog::measure(self, audit)).await?;
         if let Err(error) = index(audit).await {
             // The coverage shows what the index lacks.
             tracing::debug!(%error, "indexing an audit log failed");
         }
-        Box::pin(audit_coverage::of_all(replica, audit, writes)).await
+        Box::pin(audit_coverage::of_all(self, audit, writes)).await
     }
 }

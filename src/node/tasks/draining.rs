@@ -29,14 +29,14 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status};
 
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::peer::channel::To;
-use crate::raft::peer::client::adopt;
-use crate::raft::replica::Replica;
+use crate::tasks::audit_calls;
 use crate::tasks::audit_copies::{self, unavailable};
 use crate::tasks::audit_listing::Listing;
 use crate::tasks::audit_sync;
+use crate::tasks::audit_trail::AuditTrail;
+use dancu_consensus::Error;
+use dancu_consensus::peers::channel::To;
+use dancu_consensus::peers::client::adopt;
 
 /// How long after the leader's last call a node considers its removal abandoned.
 const ABANDONED_AFTER: Duration = Duration::from_secs(30);
@@ -69,41 +69,41 @@ impl Draining {
 ///
 /// # Errors
 /// `UNAVAILABLE` if this node's audit log cannot be read.
-pub async fn stop_serving(replica: &Replica) -> Result<Listing, Status> {
-    let Some(audit) = &replica.audit else { return Ok(Listing::default()) };
+pub async fn stop_serving(trail: &AuditTrail) -> Result<Listing, Status> {
+    let Some(audit) = &trail.audit else { return Ok(Listing::default()) };
     let log = audit.log().map_err(unavailable)?;
     let accepted = {
-        let mut requested = replica.draining.requested.lock();
+        let mut requested = trail.draining.requested.lock();
         if requested.replace(Instant::now()).is_none() {
             tracing::info!("this node stops serving, because it is about to be removed");
         }
-        replica.draining.is_active.store(true, Ordering::Release);
+        trail.draining.is_active.store(true, Ordering::Release);
         log.set_paused(true)
     };
     if let Some(durable) = log.durable(accepted) {
         // A record that cannot become durable belongs to a response that is never sent.
         drop(durable.await);
     }
-    if let Err(error) = audit_sync::checkpoint(replica, audit, Instant::now() + STEP_TIMEOUT).await {
+    if let Err(error) = audit_sync::checkpoint(&trail.consensus, audit, Instant::now() + STEP_TIMEOUT).await {
         tracing::debug!(%error, "signing the last checkpoint failed; it will be retried");
     }
-    audit_copies::list(replica).await
+    audit_copies::list(trail).await
 }
 
 /// Serves again if this node's removal was abandoned.
-pub(super) async fn resume_if_abandoned(replica: &Replica, audit: &Audit) {
+pub(super) async fn resume_if_abandoned(trail: &AuditTrail, audit: &Audit) {
     let is_abandoned =
         |requested: Option<Instant>| requested.is_some_and(|at| at.elapsed() > ABANDONED_AFTER);
-    let requested = *replica.draining.requested.lock();
-    if !is_abandoned(requested) || !replica.barrier.pass(Instant::now() + STEP_TIMEOUT).await {
+    let requested = *trail.draining.requested.lock();
+    if !is_abandoned(requested) || trail.consensus.reader.pass(Instant::now() + STEP_TIMEOUT).await.is_err() {
         return;
     }
-    let mut requested = replica.draining.requested.lock();
+    let mut requested = trail.draining.requested.lock();
     if let (true, Ok(log)) = (is_abandoned(*requested), audit.log()) {
         tracing::info!("this node serves again, because its removal was abandoned");
         *requested = None;
         log.set_paused(false);
-        replica.draining.is_active.store(false, Ordering::Release);
+        trail.draining.is_active.store(false, Ordering::Release);
     }
 }
 
@@ -111,16 +111,14 @@ pub(super) async fn resume_if_abandoned(replica: &Replica, audit: &Audit) {
 pub(super) struct Copies(Vec<Listing>);
 
 impl Copies {
-    pub(super) async fn list(replica: &Replica, leaving: u64) -> Self {
-        let voters =
-            leader::others(&replica.raft).filter(|(it, is_voter)| *is_voter && it.node_id != leaving);
+    pub(super) async fn list(trail: &AuditTrail, leaving: u64) -> Self {
+        let voters = trail.consensus.others().filter(|(it, is_voter)| *is_voter && it.node_id != leaving);
         let listing = voters.map(|(voter, _)| async move {
-            timeout(STEP_TIMEOUT, replica.calls.list_audit_logs(&voter, STEP_TIMEOUT))
+            timeout(STEP_TIMEOUT, audit_calls::list(&trail.consensus.calls, &voter, STEP_TIMEOUT))
                 .await
                 .map(|it| it.map(Listing))
         });
-        let (others, own) =
-            tokio::join!(join_all(listing), timeout(STEP_TIMEOUT, audit_copies::list(replica)));
+        let (others, own) = tokio::join!(join_all(listing), timeout(STEP_TIMEOUT, audit_copies::list(trail)));
         Self(
             others
                 .into_iter()
@@ -135,8 +133,8 @@ impl Copies {
     }
 
     /// The number of records that a node is known to have written, from its committed checkpoint or from any voter.
-    pub(super) fn known_size(&self, replica: &Replica, node_id: u64) -> Result<u64, Error> {
-        let signed = replica.state.audit_checkpoint(node_id)?.map_or(0, |checkpoint| checkpoint.size);
+    pub(super) fn known_size(&self, trail: &AuditTrail, node_id: u64) -> Result<u64, Error> {
+        let signed = trail.consensus.state.audit_checkpoint(node_id)?.map_or(0, |checkpoint| checkpoint.size);
         Ok(self.of_log(node_id).map(|copy| copy.known).fold(signed, u64::max))
     }
 
@@ -169,7 +167,7 @@ impl Copies {
     }
 }
 
-impl Replica {
+impl AuditTrail {
     /// Checks that this node is not being drained.
     ///
     /// # Errors
@@ -178,7 +176,7 @@ impl Replica {
         if !self.draining.is_active() {
             return Ok(());
         }
-        self.in_service()?;
+        self.consensus.in_service()?;
         Err(Error::NotReady("it is being drained by `dancu cluster remove`".to_owned()))
     }
 
@@ -200,7 +198,7 @@ impl Replica {
         }
         let begun = Instant::now();
         loop {
-            let logs = match timeout(TIMEOUT, self.calls.drain(member)).await {
+            let logs = match timeout(TIMEOUT, audit_calls::drain(&self.consensus.calls, member)).await {
                 Ok(Ok(listed)) if !listed.logs.is_empty() => Listing(listed),
                 outcome => {
                     return self
@@ -212,7 +210,11 @@ impl Replica {
             let pending_audit_records = copies.lacking(&logs, copies.majority());
             let is_late = begun.elapsed() >= TIMEOUT;
             // The last checkpoint travels with the next fetch. Without it, the backup could not prove the last records.
-            let signed = self.state.audit_checkpoint(member.node_id)?.map_or(0, |checkpoint| checkpoint.size);
+            let signed = self
+                .consensus
+                .state
+                .audit_checkpoint(member.node_id)?
+                .map_or(0, |checkpoint| checkpoint.size);
             let is_signed =
                 copies.of_log(member.node_id).map(|copy| copy.signed).max().unwrap_or(0) >= signed;
             if pending_audit_records == 0 && (is_signed || is_late) {
@@ -241,7 +243,7 @@ impl Replica {
         force: bool,
         response: Option<Result<(), Status>>,
     ) -> Result<RemoveNodeResponse, Error> {
-        let (Member { node_id, name, peer_address, .. }, me) = (member, self.calls.me());
+        let (Member { node_id, name, peer_address, .. }, me) = (member, self.consensus.calls.me());
         let address = me.addresses.of(*node_id).unwrap_or_else(|| peer_address.clone());
         let (copies, described, connected) = tokio::join!(
             Copies::list(self, *node_id),

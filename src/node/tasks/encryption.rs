@@ -17,8 +17,10 @@ use dancu_runtime::config::NodeConfig;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-use crate::raft::replica::{Replica, upgrade_after};
 use crate::tasks::audit_sync;
+use dancu_consensus::Consensus;
+use dancu_consensus::upgrade_after;
+use dancu_store::audit::Audit;
 use dancu_store::storage::encryption::{self, Rewrite, Survey};
 use dancu_store::storage::error::StorageError;
 
@@ -39,7 +41,7 @@ const SURVEY_PAUSE_FACTOR: u32 = 50;
 const STUCK_AFTER: Duration = Duration::from_mins(5);
 
 /// What the task has found.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Progress(Arc<Mutex<Findings>>);
 
 #[derive(Default)]
@@ -52,11 +54,11 @@ struct Findings {
 }
 
 /// The state of a replica's encryption.
-pub fn status(replica: &Replica) -> EncryptionStatus {
-    let keyring = replica.state.keyring();
+pub fn status(consensus: &Consensus, progress: &Progress) -> EncryptionStatus {
+    let keyring = consensus.state.keyring();
     let (master_key_fingerprint, data_key_created_ms) = keyring.active().unwrap_or_default();
-    let progress = describe(keyring.seals(), keyring.old_keys(), &replica.encryption.0.lock());
-    EncryptionStatus { master_key_fingerprint, data_key_created_ms, ..progress }
+    let described = describe(keyring.seals(), keyring.old_keys(), &progress.0.lock());
+    EncryptionStatus { master_key_fingerprint, data_key_created_ms, ..described }
 }
 
 fn describe(has_master_key: bool, old_keys: usize, findings: &Findings) -> EncryptionStatus {
@@ -80,21 +82,27 @@ fn describe(has_master_key: bool, old_keys: usize, findings: &Findings) -> Encry
     }
 }
 
-/// Starts the task. It ends with the replica.
-pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
+/// Starts the task. It ends with its owner.
+pub fn start(consensus: &Arc<Consensus>, audit: Option<Arc<Audit>>, config: &NodeConfig) -> Progress {
+    let progress = Progress::default();
     let task = Task {
-        replica: Arc::downgrade(replica),
+        audit,
+        progress: progress.clone(),
+        consensus: Arc::downgrade(consensus),
         data: config.data_dir.clone(),
         pace: Pace::default(),
         surveyed: None,
         survey_took: Duration::ZERO,
         progressed: Instant::now(),
     };
-    tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(task.run()));
+    tokio::spawn(consensus.stopping.clone().run_until_cancelled_owned(task.run()));
+    progress
 }
 
 struct Task {
-    replica: Weak<Replica>,
+    audit: Option<Arc<Audit>>,
+    progress: Progress,
+    consensus: Weak<Consensus>,
     data: PathBuf,
     pace: Pace,
     surveyed: Option<Instant>,
@@ -106,8 +114,8 @@ struct Task {
 impl Task {
     async fn run(mut self) {
         let mut pause = Duration::ZERO;
-        while let Some(replica) = upgrade_after(&self.replica, pause).await {
-            let result = self.advance(&replica).await;
+        while let Some(consensus) = upgrade_after(&self.consensus, pause).await {
+            let result = self.advance(&consensus).await;
             if matches!(result, Ok(Rewrite::Done | Rewrite::Progressed)) {
                 self.progressed = Instant::now();
             }
@@ -116,13 +124,13 @@ impl Task {
                 Ok(_) => POLL_INTERVAL,
                 Err(_) => RETRY_INTERVAL,
             };
-            let mut findings = replica.encryption.0.lock();
+            let mut findings = self.progress.0.lock();
             let problem = match result {
                 Err(error) => error.to_string(),
                 Ok(_) if self.progressed.elapsed() > STUCK_AFTER => stuck(findings.survey.as_ref()),
                 Ok(_) => String::new(),
             };
-            if !problem.is_empty() && findings.problem.is_empty() && !replica.stopping.is_cancelled() {
+            if !problem.is_empty() && findings.problem.is_empty() && !consensus.stopping.is_cancelled() {
                 tracing::warn!(problem, "files cannot be rewritten with the active data key; trying again");
             }
             findings.problem = problem;
@@ -130,34 +138,33 @@ impl Task {
     }
 
     /// Surveys the files if that is due, and does one step if anything remains.
-    async fn advance(&mut self, replica: &Replica) -> Result<Rewrite, StorageError> {
-        let interval = if has_work(replica) { BUSY_SURVEY_INTERVAL } else { IDLE_SURVEY_INTERVAL };
+    async fn advance(&mut self, consensus: &Consensus) -> Result<Rewrite, StorageError> {
+        let interval =
+            if has_work(consensus, &self.progress) { BUSY_SURVEY_INTERVAL } else { IDLE_SURVEY_INTERVAL };
         if self.surveyed.is_none_or(|at| at.elapsed() >= interval.max(self.survey_took * SURVEY_PAUSE_FACTOR))
         {
-            self.survey(replica).await?;
+            self.survey(consensus).await?;
         }
-        if !has_work(replica) || replica.in_service().is_err() {
+        if !has_work(consensus, &self.progress) || consensus.in_service().is_err() {
             return Ok(Rewrite::Done);
         }
         self.pace.rest().await;
-        let result = self.step(replica).await?;
+        let result = self.step(consensus).await?;
         match result {
             Rewrite::Done => {
-                self.survey(replica).await?;
+                self.survey(consensus).await?;
                 tracing::info!("no file needs rewriting anymore, and the old data keys are deleted");
             }
             Rewrite::NeedsSnapshot => {
-                replica.flush().await;
-                // Raft ignores the request while it builds a snapshot. It fails only when Raft has stopped.
-                drop(replica.raft.trigger().snapshot().await);
+                consensus.request_snapshot().await;
             }
             Rewrite::Waiting | Rewrite::Progressed => {}
         }
         Ok(result)
     }
 
-    async fn step(&mut self, replica: &Replica) -> Result<Rewrite, StorageError> {
-        let (log, state, audit) = (replica.log.clone(), replica.state.clone(), replica.audit.clone());
+    async fn step(&mut self, consensus: &Consensus) -> Result<Rewrite, StorageError> {
+        let (log, state, audit) = (consensus.log.clone(), consensus.state.clone(), self.audit.clone());
         let (data, mut pace) = (self.data.clone(), self.pace.clone());
         let step = move || {
             let audit = |pace: &mut Pace| match &audit {
@@ -171,15 +178,15 @@ impl Task {
         result
     }
 
-    async fn survey(&mut self, replica: &Replica) -> Result<(), StorageError> {
-        let (data, files) = (self.data.clone(), replica.state.files().clone());
+    async fn survey(&mut self, consensus: &Consensus) -> Result<(), StorageError> {
+        let (data, files) = (self.data.clone(), consensus.state.files().clone());
         if !files.encrypts() {
             return Ok(());
         }
         let begun = Instant::now();
         let taken = background::run(move || Survey::take(&data, &files)).await?;
         self.survey_took = begun.elapsed();
-        let mut findings = replica.encryption.0.lock();
+        let mut findings = self.progress.0.lock();
         let survey = taken.inspect_err(|_| (findings.survey, self.surveyed) = (None, None))?;
         // A survey that may have missed a stale file proves nothing, so it is repeated.
         if survey.is_conclusive_and_clean() || !survey.stale.is_empty() {
@@ -189,8 +196,8 @@ impl Task {
     }
 }
 
-fn has_work(replica: &Replica) -> bool {
-    let status = status(replica);
+fn has_work(consensus: &Consensus, progress: &Progress) -> bool {
+    let status = status(consensus, progress);
     status.old_keys > 0 || status.remaining_files > 0
 }
 

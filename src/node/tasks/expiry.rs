@@ -7,8 +7,9 @@ use dancu_domain::level::VERSION_6;
 use dancu_proto::store::command::Op;
 use dancu_runtime::background::{self, Pace};
 
-use crate::raft::replica::{Replica, upgrade_after};
 use crate::tasks::retention::agreed_period;
+use dancu_consensus::Consensus;
+use dancu_consensus::upgrade_after;
 
 /// The interval at which a node checks whether it has become the leader.
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
@@ -16,33 +17,36 @@ const POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// The pause after a complete search.
 const SEARCH_INTERVAL: Duration = Duration::from_hours(6);
 
-/// Starts the task. It ends with the replica.
-pub fn start(replica: &Arc<Replica>, closed_days: u64) {
+/// Starts the task. It ends with its owner.
+pub fn start(consensus: &Arc<Consensus>, closed_days: u64) {
     tokio::spawn(
-        replica.stopping.clone().run_until_cancelled_owned(run(Arc::downgrade(replica), closed_days)),
+        consensus.stopping.clone().run_until_cancelled_owned(run(Arc::downgrade(consensus), closed_days)),
     );
 }
 
-async fn run(replica: Weak<Replica>, closed_days: u64) {
+async fn run(consensus: Weak<Consensus>, closed_days: u64) {
     let mut pause = POLL_INTERVAL;
-    while let Some(replica) = upgrade_after(&replica, pause).await {
-        pause = if search(&replica, closed_days).await.is_some() { SEARCH_INTERVAL } else { POLL_INTERVAL };
+    while let Some(consensus) = upgrade_after(&consensus, pause).await {
+        pause = if search(&consensus, closed_days).await.is_some() { SEARCH_INTERVAL } else { POLL_INTERVAL };
     }
 }
 
 /// Searches all rows once, and deletes those that are due. Returns `None` if it could not finish, for example on a follower.
-pub(crate) async fn search(replica: &Replica, closed_days: u64) -> Option<()> {
-    if !replica.leads() || replica.in_service().is_err() || replica.state.level() < VERSION_6 {
+pub(crate) async fn search(consensus: &Consensus, closed_days: u64) -> Option<()> {
+    if !consensus.leads() || consensus.in_service().is_err() || consensus.state.level() < VERSION_6 {
         return None;
     }
-    let now_ms = replica.entry_time().await?;
-    let days =
-        if closed_days == 0 { None } else { agreed_period(replica, closed_days, |it| it.closed_days).await };
+    let now_ms = consensus.entry_time().await?;
+    let days = if closed_days == 0 {
+        None
+    } else {
+        agreed_period(consensus, closed_days, |it| it.closed_days).await
+    };
     let closed_before_ms = days.map_or(0, |days| now_ms.saturating_sub(days.saturating_mul(86_400_000)));
     let (mut next, mut pace) = (Some(Vec::new()), Pace::default());
     while let Some(from) = next {
         pace.rest().await;
-        let state = replica.state.clone();
+        let state = consensus.state.clone();
         let found;
         let step = move || (pace.piece(|| state.due_rows(&from, now_ms, closed_before_ms)), pace);
         (found, pace) = background::run(step).await.ok()?;
@@ -50,7 +54,7 @@ pub(crate) async fn search(replica: &Replica, closed_days: u64) -> Option<()> {
         (due, next) =
             found.inspect_err(|error| tracing::warn!(%error, "searching for expired rows failed")).ok()?;
         if !due.keys.is_empty() {
-            replica.propose_background(Op::ExpireRows(due)).await.ok()?;
+            consensus.writer.propose_background(Op::ExpireRows(due)).await.ok()?;
         }
     }
     Some(())

@@ -28,10 +28,10 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-use crate::raft::leader;
-use crate::raft::peer::channel::To;
-use crate::raft::peer::client;
-use crate::raft::replica::{Replica, upgrade_after};
+use dancu_consensus::Consensus;
+use dancu_consensus::peers::channel::{self, KEEP_ALIVE, Me, To};
+use dancu_consensus::peers::client::{self, STRANGER_TIMEOUT, bad_address, timed};
+use dancu_consensus::upgrade_after;
 
 /// Interval of the task.
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -43,8 +43,8 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
 const ISOLATED: Duration = Duration::from_secs(10);
 
 /// The names of the former voters that still run in the old cluster. Only the leader knows them.
-#[derive(Default)]
-pub struct FormerVoters(Mutex<Vec<String>>);
+#[derive(Clone, Default)]
+pub struct FormerVoters(Arc<Mutex<Vec<String>>>);
 
 impl FormerVoters {
     pub(crate) fn running(&self) -> Vec<String> {
@@ -52,24 +52,27 @@ impl FormerVoters {
     }
 }
 
-/// Starts the task; it ends with the replica.
-pub fn start(replica: &Arc<Replica>) {
-    tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(run(Arc::downgrade(replica))));
+/// Starts the task; it ends with its owner.
+pub fn start(consensus: &Arc<Consensus>) -> FormerVoters {
+    let former_voters = FormerVoters::default();
+    let running = run(Arc::downgrade(consensus), former_voters.clone());
+    tokio::spawn(consensus.stopping.clone().run_until_cancelled_owned(running));
+    former_voters
 }
 
-async fn run(replica: Weak<Replica>) {
+async fn run(consensus: Weak<Consensus>, former_voters: FormerVoters) {
     let (mut gone, mut was_refused) = (BTreeSet::new(), false);
-    while let Some(replica) = upgrade_after(&replica, INTERVAL).await {
-        let recovery = replica.state.view().policies().recovery().cloned();
+    while let Some(consensus) = upgrade_after(&consensus, INTERVAL).await {
+        let recovery = consensus.state.view().policies().recovery().cloned();
         let recovery =
-            recovery.filter(|_| replica.leads() && replica.in_service().is_ok()).unwrap_or_default();
-        let running = still_running(&replica, &recovery, &mut gone).await;
-        *replica.former_voters.0.lock() = running.iter().map(|voter| voter.name.clone()).collect();
+            recovery.filter(|_| consensus.leads() && consensus.in_service().is_ok()).unwrap_or_default();
+        let running = still_running(&consensus, &recovery, &mut gone).await;
+        *former_voters.0.lock() = running.iter().map(|voter| voter.name.clone()).collect();
         if recovery.confirmed_at_ms == 0 && !defect::has(Defect::FencesProduction) {
             continue;
         }
         for voter in running {
-            was_refused = was_refused || refuses(&replica, &recovery, voter).await;
+            was_refused = was_refused || refuses(&consensus, &recovery, voter).await;
         }
     }
 }
@@ -80,11 +83,11 @@ fn to(voter: &Member) -> To<'_> {
 
 /// The former voters that respond as members of an earlier cluster. Adds those that have left it to `gone`.
 async fn still_running<'a>(
-    replica: &Replica,
+    consensus: &Consensus,
     recovery: &'a Recovery,
     gone: &mut BTreeSet<u64>,
 ) -> Vec<&'a Member> {
-    let me = replica.calls.me();
+    let me = consensus.calls.me();
     let voters: Vec<_> =
         recovery.former_voters.iter().filter(|voter| !gone.contains(&voter.node_id)).collect();
     let responses = join_all(voters.iter().map(|voter| client::adopt(me, to(voter), ""))).await;
@@ -101,10 +104,10 @@ async fn still_running<'a>(
 }
 
 /// Asks a former voter to stop serving. Returns true if it never will.
-async fn refuses(replica: &Replica, recovery: &Recovery, voter: &Member) -> bool {
-    let (cluster_id, lineage) = (replica.identity.cluster_id.clone(), recovery.lineage.clone());
+async fn refuses(consensus: &Consensus, recovery: &Recovery, voter: &Member) -> bool {
+    let (cluster_id, lineage) = (consensus.identity.cluster_id.clone(), recovery.lineage.clone());
     let request = FenceRequest { cluster_id, lineage, confirmed: true };
-    let why = match client::fence(replica.calls.me(), to(voter), request).await {
+    let why = match fence(consensus.calls.me(), to(voter), request).await {
         Ok(FenceResponse { refused }) if refused.is_empty() => {
             tracing::info!("{} has stopped serving, because its former cluster has ended", voter.name);
             return false;
@@ -120,62 +123,71 @@ async fn refuses(replica: &Replica, recovery: &Recovery, voter: &Member) -> bool
     true
 }
 
-impl Replica {
-    /// Makes this node stop serving because another cluster has replaced its own. Returns the reason if this node refuses, and an
-    /// empty string otherwise.
-    ///
-    /// # Errors
-    /// `UNAVAILABLE` if it is too early to decide.
-    pub(crate) async fn handle_fence(&self, request: FenceRequest) -> Result<String, Status> {
-        let (FenceRequest { cluster_id, lineage, confirmed }, own) = (request, &self.identity.cluster_id);
-        if *own == cluster_id {
-            // This node has already joined the new cluster.
-            return Ok(String::new());
-        }
-        if !lineage.unwrap_or_default().forks.iter().any(|fork| fork.cluster_id == *own) {
-            return Ok(format!("this node belongs to another cluster, {own}"));
-        }
-        if !confirmed {
-            return Ok(format!("cluster {cluster_id} is not known to be confirmed"));
-        }
-        if !defect::has(Defect::FencesProduction) {
-            if self.has_live_quorum().await {
-                let why = format!(
-                    "cluster {own} still has a quorum, although cluster {cluster_id} was confirmed as its replacement. Both accept \
-                     writes: stop all nodes of one of them"
-                );
-                tracing::error!("{why}");
-                return Ok(why);
-            }
-            if self.barrier.age().is_some_and(|age| age < ISOLATED) {
-                return Err(Status::unavailable("this node had a quorum a moment ago"));
-            }
-        }
-        let reason = format!(
-            "its cluster has ended: a majority of it was lost, and cluster {cluster_id} continues the registry. This node keeps \
-             its data: `dancu recover join` moves it to that cluster."
-        );
-        if let Err(error) = self.incarnations.mark_outdated(reason.clone()).await {
-            tracing::error!(%error, "the data directory could not be marked as outdated");
-        }
-        self.fault.declare(reason);
-        Ok(String::new())
-    }
+/// Tells a node that a recovered cluster has replaced its own. The receiver belongs to a different cluster, so it does not check
+/// the call's identification metadata.
+///
+/// # Errors
+/// The call's status; `PERMISSION_DENIED` if this node is not authorized to fence it; `UNIMPLEMENTED` from earlier versions.
+pub async fn fence(me: &Me, to: To<'_>, request: FenceRequest) -> Result<FenceResponse, Status> {
+    let mut client = channel::client(me, to, KEEP_ALIVE).map_err(|e| bad_address(&e))?;
+    let request = timed(request, STRANGER_TIMEOUT);
+    Ok(client.fence(request).await?.into_inner())
+}
 
-    /// True if a majority of the voters is running, even during an election or while this node is catching up.
-    async fn has_live_quorum(&self) -> bool {
-        if self.barrier.pass(Instant::now() + QUORUM_TIMEOUT).await {
-            return true;
-        }
-        let voters = leader::others(&self.raft).filter(|(_, is_voter)| *is_voter);
-        let asking = voters.map(|(voter, _)| async move {
-            let state = self.calls.status(&voter).await.ok()?.state();
-            matches!(state, NodeState::Leader | NodeState::Follower | NodeState::Candidate)
-                .then_some(voter.node_id)
-        });
-        let running = join_all(asking).await;
-        leader::is_majority(&self.raft, |id| *id == self.identity.node_id || running.contains(&Some(*id)))
+/// Makes this node stop serving because another cluster has replaced its own. Returns the reason if this node refuses, and an
+/// empty string otherwise.
+///
+/// # Errors
+/// `UNAVAILABLE` if it is too early to decide.
+pub(crate) async fn handle_fence(consensus: &Consensus, request: FenceRequest) -> Result<String, Status> {
+    let (FenceRequest { cluster_id, lineage, confirmed }, own) = (request, &consensus.identity.cluster_id);
+    if *own == cluster_id {
+        // This node has already joined the new cluster.
+        return Ok(String::new());
     }
+    if !lineage.unwrap_or_default().forks.iter().any(|fork| fork.cluster_id == *own) {
+        return Ok(format!("this node belongs to another cluster, {own}"));
+    }
+    if !confirmed {
+        return Ok(format!("cluster {cluster_id} is not known to be confirmed"));
+    }
+    if !defect::has(Defect::FencesProduction) {
+        if has_live_quorum(consensus).await {
+            let why = format!(
+                "cluster {own} still has a quorum, although cluster {cluster_id} was confirmed as its replacement. Both accept \
+                     writes: stop all nodes of one of them"
+            );
+            tracing::error!("{why}");
+            return Ok(why);
+        }
+        if consensus.reader.age().is_some_and(|age| age < ISOLATED) {
+            return Err(Status::unavailable("this node had a quorum a moment ago"));
+        }
+    }
+    let reason = format!(
+        "its cluster has ended: a majority of it was lost, and cluster {cluster_id} continues the registry. This node keeps \
+             its data: `dancu recover join` moves it to that cluster."
+    );
+    if let Err(error) = consensus.incarnations.mark_outdated(reason.clone()).await {
+        tracing::error!(%error, "the data directory could not be marked as outdated");
+    }
+    consensus.fault.declare(reason);
+    Ok(String::new())
+}
+
+/// True if a majority of the voters is running, even during an election or while this node is catching up.
+async fn has_live_quorum(consensus: &Consensus) -> bool {
+    if consensus.reader.pass(Instant::now() + QUORUM_TIMEOUT).await.is_ok() {
+        return true;
+    }
+    let voters = consensus.others().filter(|(_, is_voter)| *is_voter);
+    let asking = voters.map(|(voter, _)| async move {
+        let state = consensus.calls.status(&voter).await.ok()?.state();
+        matches!(state, NodeState::Leader | NodeState::Follower | NodeState::Candidate)
+            .then_some(voter.node_id)
+    });
+    let running = join_all(asking).await;
+    consensus.is_majority(|id| *id == consensus.identity.node_id || running.contains(&Some(*id)))
 }
 
 #[cfg(test)]
@@ -190,7 +202,7 @@ mod tests {
         let forks = vec![Fork { cluster_id: cluster.nodes[0].about().cluster_id, ..Fork::default() }];
         let request =
             FenceRequest { cluster_id: "copy".to_owned(), lineage: Some(Lineage { forks }), confirmed };
-        cluster.nodes[0].replica().unwrap().handle_fence(request).await
+        handle_fence(cluster.nodes[0].replica().unwrap(), request).await
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -14,7 +14,8 @@ use dancu_runtime::machine;
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::state::StateView;
 
-use crate::raft::replica::{Replica, upgrade_after};
+use dancu_consensus::Consensus;
+use dancu_consensus::upgrade_after;
 
 /// Interval between checks on a node that has nothing to do now.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -22,29 +23,33 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 type IsComplete = fn(&StateView) -> Result<bool, StorageError>;
 
 /// Starts the tasks.
-pub fn start(replica: &Arc<Replica>) {
+pub fn start(consensus: &Arc<Consensus>) {
     let start = |of, level, step, is_complete| {
-        tokio::spawn(build(Arc::downgrade(replica), of, level, step, is_complete))
+        tokio::spawn(build(Arc::downgrade(consensus), of, level, step, is_complete))
     };
     start("residents", FACTS, Op::IndexResidents(Blank {}), StateView::has_resident_index as IsComplete);
     start("consents", VERSION_6, Op::IndexConsents(Blank {}), StateView::has_consent_index);
 }
 
-async fn build(replica: Weak<Replica>, of: &'static str, level: u32, step: Op, is_complete: IsComplete) {
+async fn build(consensus: Weak<Consensus>, of: &'static str, level: u32, step: Op, is_complete: IsComplete) {
     let mut pause = POLL_INTERVAL;
-    while let Some(replica) = upgrade_after(&replica, pause).await {
+    while let Some(consensus) = upgrade_after(&consensus, pause).await {
         pause = POLL_INTERVAL;
-        let view = replica.state.view();
+        let view = consensus.state.view();
         // The first write of an empty registry may still be made in an earlier cluster version.
-        if view.level() < level || view.revision() == 0 || !replica.leads() || replica.in_service().is_err() {
+        if view.level() < level
+            || view.revision() == 0
+            || !consensus.leads()
+            || consensus.in_service().is_err()
+        {
             continue;
         }
         match machine::blocking(move || is_complete(&view)).await {
             Ok(Ok(false)) => {}
             Ok(Ok(true)) | Err(_) => return,
-            Ok(Err(error)) => return replica.fault.declare(format!("a read of its state failed: {error}")),
+            Ok(Err(error)) => return consensus.fault.declare(format!("a read of its state failed: {error}")),
         }
-        match replica.propose_background(step.clone()).await {
+        match consensus.writer.propose_background(step.clone()).await {
             Ok(reply) if reply.reply == Some(Reply::ResidentsIndexed(true)) => {
                 return tracing::info!("built the index of {of}");
             }

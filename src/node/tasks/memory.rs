@@ -9,23 +9,26 @@ use dancu_runtime::machine;
 use dancu_runtime::metrics::{Metrics, PROJECTION};
 use dancu_store::storage::state::StateStore;
 
-use crate::raft::replica::{Replica, upgrade_after};
+use dancu_consensus::Consensus;
+use dancu_consensus::upgrade_after;
+use dancu_store::audit::Audit;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// The records that are rechecked in each interval. A pass over 100 million people takes five days.
 const RECHECKED: usize = 256;
 
-/// Starts the task. It ends with the replica.
-pub fn start(replica: &Arc<Replica>) {
-    let (stopping, weak) = (replica.stopping.clone(), Arc::downgrade(replica));
+/// Starts the task. It ends with its owner.
+pub fn start(consensus: &Arc<Consensus>, audit: Option<Arc<Audit>>) {
+    let (stopping, weak) = (consensus.stopping.clone(), Arc::downgrade(consensus));
     tokio::spawn(stopping.run_until_cancelled_owned(async move {
-        while let Some(replica) = upgrade_after(&weak, INTERVAL).await {
+        while let Some(consensus) = upgrade_after(&weak, INTERVAL).await {
+            let audit = audit.clone();
             // Not on a background thread: the step may hold up the writer, and must end before the process exits.
             let step = machine::blocking(move || {
-                let (log, state, metrics) = (&replica.log, &replica.state, &replica.metrics);
+                let (log, state, metrics) = (&consensus.log, &consensus.state, &consensus.metrics);
                 metrics.log_memory_bytes.set(log.memory());
-                if let Some(bytes) = replica.audit.as_ref().and_then(|it| it.archive().index_buffer_bytes()) {
+                if let Some(bytes) = audit.and_then(|it| it.archive().index_buffer_bytes()) {
                     metrics.audit_index_buffer_bytes.set(bytes);
                 }
                 report(state, metrics);
@@ -39,9 +42,9 @@ pub fn start(replica: &Arc<Replica>) {
 }
 
 /// The problem of a projection that does not fit, as of the last report.
-pub fn problem(replica: &Replica) -> Option<NodeProblem> {
-    let needs_mb = replica.metrics.projection_needed_bytes.get().div_ceil(1 << 20);
-    let (people, all) = (replica.metrics.projection_people.get(), replica.state.applied().persons);
+pub fn problem(consensus: &Consensus) -> Option<NodeProblem> {
+    let needs_mb = consensus.metrics.projection_needed_bytes.get().div_ceil(1 << 20);
+    let (people, all) = (consensus.metrics.projection_people.get(), consensus.state.applied().persons);
     (needs_mb > 0).then(|| NodeProblem {
         kind: "projection".to_owned(),
         detail: format!(

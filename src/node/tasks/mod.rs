@@ -1,5 +1,5 @@
-//! The work that a node does besides consensus: backups, recovery and housekeeping. A task uses Raft as any caller does, through
-//! `Replica`. Of `raft`, only the files that assemble a node, report its status and serve its peers may use this module.
+//! The work that a node does besides consensus: backups, recovery and housekeeping. Each task owns its state, and uses the handles
+//! of `Consensus` as any caller does. `host` assembles them.
 //!
 //! | file | contents |
 //! |---|---|
@@ -7,6 +7,8 @@
 //! | `restoration` | creating the first node of a cluster from a backup |
 //! | `recovery` | continuing after the permanent loss of quorum |
 //! | `fencing` | making the voters of the lost cluster stop serving |
+//! | `audit_trail` | the state that the tasks of the audit logs share |
+//! | `audit_calls` | their calls to other nodes |
 //! | `audit_sync` | checkpoints and indexing of the audit logs |
 //! | `audit_fetch` | copying their new records to the voters |
 //! | `audit_backlog` | how far that copying is behind |
@@ -26,11 +28,10 @@
 //! | `scrub` | a slow scan for corrupt table files |
 //! | `memory` | the gauges of the caches, and rechecking the projection |
 //! | `disk_space` | disk usage and free space |
-//! | `certificates` | the expiry of this node's certificates |
-//! | `diagnostics` | what a node contributes to a support bundle |
 
 pub(crate) mod archiving;
 pub(crate) mod audit_backlog;
+mod audit_calls;
 pub(crate) mod audit_copies;
 mod audit_coverage;
 pub(crate) mod audit_fetch;
@@ -38,8 +39,7 @@ pub(crate) mod audit_health;
 pub(crate) mod audit_listing;
 pub(crate) mod audit_segments;
 pub(crate) mod audit_sync;
-mod certificates;
-mod diagnostics;
+pub(crate) mod audit_trail;
 pub(crate) mod disk_space;
 pub(crate) mod draining;
 pub(crate) mod encryption;
@@ -51,6 +51,6 @@ pub(crate) mod receipts;
 pub mod recovery;
 pub mod restoration;
 pub(crate) mod retention;
-mod salvage;
+pub(crate) mod salvage;
 pub(crate) mod scrub;
 pub(crate) mod write_log;

@@ -20,10 +20,8 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine;
 use tokio::time::Instant;
 
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::node::Node;
-use crate::raft::replica::Replica;
+use dancu_consensus::Consensus;
+use dancu_consensus::Error;
 use dancu_store::receipt::Keyring;
 use dancu_store::storage::data_dir::Identity;
 
@@ -55,72 +53,88 @@ pub async fn open(config: &NodeConfig, identity: &Identity, files: &Files) -> Op
     }
 }
 
-/// Starts the task that registers the key with the cluster. It ends with the replica.
-pub fn start(replica: &Arc<Replica>) {
-    if replica.receipts.is_some() {
-        tokio::spawn(propose(Arc::downgrade(replica)));
+/// This node's keys for signing receipts, and the task that registers them with the cluster.
+pub struct ReceiptKeys {
+    consensus: Arc<Consensus>,
+    pub keyring: Arc<Keyring>,
+    /// Held while a key is being registered.
+    registering: tokio::sync::Mutex<()>,
+}
+
+impl ReceiptKeys {
+    /// Starts the task; it ends with the result.
+    pub fn start(consensus: Arc<Consensus>, keyring: Arc<Keyring>) -> Arc<Self> {
+        let keys = Arc::new(Self { consensus, keyring, registering: tokio::sync::Mutex::default() });
+        tokio::spawn(propose(Arc::downgrade(&keys)));
+        keys
+    }
+
+    /// Generates and registers a new key. Returns its id, and the time from which it is valid.
+    pub async fn rotate(&self, deadline: Instant) -> Result<(String, u64), Error> {
+        let _one_at_a_time = self.registering.lock().await;
+        renew(&self.consensus, &self.keyring).await?;
+        agree(&self.consensus, &self.keyring, deadline).await?;
+
+        let (kid, since_ms) = self.keyring.current();
+        tracing::info!(kid, "signs receipts with a new key");
+        Ok((kid, since_ms))
     }
 }
 
-async fn propose(replica: Weak<Replica>) {
-    loop {
-        let Some(replica) = replica.upgrade() else { return };
-        let Some(keyring) = &replica.receipts else { return };
-        if replica.in_service().is_ok() {
-            let _one_at_a_time = replica.locks.agreeing.lock().await;
-            if let Err(error) = maintain(&replica, keyring).await {
+async fn propose(keys: Weak<ReceiptKeys>) {
+    while let Some(keys) = keys.upgrade() {
+        if keys.consensus.in_service().is_ok() {
+            let _one_at_a_time = keys.registering.lock().await;
+            if let Err(error) = maintain(&keys.consensus, &keys.keyring).await {
                 tracing::debug!(%error, "the cluster has not accepted the receipt key yet; it will be retried");
             }
         }
-        drop(replica);
+        drop(keys);
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Registers the key, and rotates it if it is exposed. The caller must hold `Locks::agreeing`.
-async fn maintain(replica: &Replica, keyring: &Arc<Keyring>) -> Result<(), Error> {
-    agree(replica, keyring, Instant::now() + TIMEOUT).await?;
+async fn maintain(consensus: &Consensus, keyring: &Arc<Keyring>) -> Result<(), Error> {
+    agree(consensus, keyring, Instant::now() + TIMEOUT).await?;
     let deadline = Instant::now() + TIMEOUT;
-    if keyring.is_exposed()
-        && replica.barrier.pass(deadline).await
-        && leader::current(&replica.raft).is_some()
-    {
-        renew(replica, keyring).await?;
+    if keyring.is_exposed() && consensus.reader.pass(deadline).await.is_ok() && consensus.leader().is_some() {
+        renew(consensus, keyring).await?;
         tracing::info!("replacing the receipt key, because it was stored in plaintext");
-        agree(replica, keyring, deadline).await?;
+        agree(consensus, keyring, deadline).await?;
     }
     Ok(())
 }
 
 /// Registers the key with the cluster, unless it is already accepted. The caller must hold `Locks::agreeing`.
-async fn agree(replica: &Replica, keyring: &Arc<Keyring>, deadline: Instant) -> Result<(), Error> {
+async fn agree(consensus: &Consensus, keyring: &Arc<Keyring>, deadline: Instant) -> Result<(), Error> {
     let Some(key) = keyring.proposal() else { return Ok(()) };
     // Only this node proposes its keys, so its last key in the local state is its last key everywhere, even during a partition.
-    if last(replica)?.is_some_and(|last| last.public_key == key.public_key) {
+    if last(consensus)?.is_some_and(|last| last.public_key == key.public_key) {
         keyring.agreed(&key);
         return Ok(());
     }
-    let Some(refused) = proposed(replica, keyring, &key, deadline).await? else { return Ok(()) };
+    let Some(refused) = proposed(consensus, keyring, &key, deadline).await? else { return Ok(()) };
     if refused.reason() != ErrorReason::ReceiptKeyRefused {
         return Err(Error::ClusterState(refused.detail));
     }
     // The key file is an old copy, or the clock was set back before a restart. A new key supersedes the current one.
     tracing::warn!(why = refused.detail, "the cluster refused this node's receipt key: generating another");
-    renew(replica, keyring).await?;
+    renew(consensus, keyring).await?;
     let Some(key) = keyring.proposal() else { return Ok(()) };
-    let refused = proposed(replica, keyring, &key, deadline).await?;
+    let refused = proposed(consensus, keyring, &key, deadline).await?;
     refused.map_or(Ok(()), |rejection| Err(Error::ClusterState(rejection.detail)))
 }
 
 /// Proposes a key. Returns the rejection, or `None` if the cluster accepted the key.
 async fn proposed(
-    replica: &Replica,
+    consensus: &Consensus,
     keyring: &Keyring,
     key: &NewReceiptKey,
     deadline: Instant,
 ) -> Result<Option<Rejection>, Error> {
     let op = Some(Op::ReceiptKey(key.clone()));
-    let reply = replica.write(Command { op, ..Command::default() }, deadline).await?;
+    let reply = consensus.writer.write(Command { op, ..Command::default() }, deadline).await?;
     match reply.reply {
         Some(reply::Reply::ReceiptKeyTaken(_)) => {
             keyring.agreed(key);
@@ -132,38 +146,16 @@ async fn proposed(
 }
 
 /// This node's last key, as known here.
-fn last(replica: &Replica) -> Result<Option<ReceiptKey>, Error> {
-    let rows = replica.state.receipt_keys()?;
-    let own = rows.into_iter().find(|(id, _)| *id == replica.identity.node_id);
+fn last(consensus: &Consensus) -> Result<Option<ReceiptKey>, Error> {
+    let rows = consensus.state.receipt_keys()?;
+    let own = rows.into_iter().find(|(id, _)| *id == consensus.identity.node_id);
     Ok(own.and_then(|(_, mut row)| row.keys.pop()))
 }
 
-async fn renew(replica: &Replica, keyring: &Arc<Keyring>) -> Result<(), Error> {
-    let after_ms = last(replica)?.map_or(0, |last| last.since_ms);
+async fn renew(consensus: &Consensus, keyring: &Arc<Keyring>) -> Result<(), Error> {
+    let after_ms = last(consensus)?.map_or(0, |last| last.since_ms);
     let keyring = keyring.clone();
     Ok(machine::blocking(move || keyring.renew(after_ms)).await??)
-}
-
-impl Node {
-    /// Generates a new key for signing receipts and registers it with the cluster. Returns its id and the time from which it is
-    /// used.
-    ///
-    /// # Errors
-    /// [`Error::ClusterState`] when this node signs no receipts; [`Error::NoQuorum`] when the cluster does not accept the key by
-    /// `deadline`. This node then signs no receipts until it does.
-    pub async fn rotate_receipt_key(&self, deadline: Instant) -> Result<(String, u64), Error> {
-        let replica = self.replica()?;
-        let Some(keyring) = &replica.receipts else {
-            let why = "this node cannot sign receipts, because it has no audit log";
-            return Err(Error::ClusterState(why.to_owned()));
-        };
-        let _one_at_a_time = replica.locks.agreeing.lock().await;
-        renew(replica, keyring).await?;
-        agree(replica, keyring, deadline).await?;
-        let (kid, since_ms) = keyring.current();
-        tracing::info!(kid, "signs receipts with a new key");
-        Ok((kid, since_ms))
-    }
 }
 
 #[cfg(test)]
@@ -172,7 +164,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::testing::cluster::{Cluster, eventually};
+    use crate::testing::cluster::{Cluster, Node, eventually};
     use dancu_store::storage::files::write_atomically;
     use dancu_store::storage::sealing::MasterKey;
 

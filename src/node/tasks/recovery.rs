@@ -19,7 +19,7 @@
 
 mod apply;
 mod damage;
-mod gate;
+pub(super) mod gate;
 mod joining;
 mod numbering;
 mod plan;

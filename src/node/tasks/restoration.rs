@@ -25,7 +25,7 @@ use dancu_runtime::config::NodeConfig;
 use dancu_runtime::metrics::Metrics;
 use serde::{Deserialize, Serialize};
 
-use crate::raft::stores::StoreOpener;
+use crate::stores::StoreOpener;
 use crate::tasks::recovery::{self, HighWater, Recovered};
 use dancu_store::audit::archive::Archive as Copies;
 use dancu_store::audit::{Owner, tail_file_bytes};

@@ -12,9 +12,10 @@ use tokio::time::Instant;
 
 use super::audit_fetch::catch_up_with_voters;
 use super::draining::Copies;
-use crate::raft::{Error, Node, leader};
+use crate::tasks::audit_trail::AuditTrail;
+use dancu_consensus::Error;
 
-impl Node {
+impl AuditTrail {
     /// Handles `ClusterAdmin.SalvageAuditRecords`.
     ///
     /// # Errors
@@ -26,30 +27,30 @@ impl Node {
         deadline: Instant,
     ) -> Result<SalvageAuditRecordsResponse, Error> {
         let rejected = |why: &str| Error::ClusterState(format!("the audit records were rejected: {why}"));
-        let (replica, audit) = self.central_audit()?;
+        let audit = self.central_audit()?;
         let excerpt = AuditExcerpt::decode(excerpt).map_err(|_| rejected("they cannot be decoded"))?;
-        replica.pass(deadline).await?;
-        let (node_id, state) = (excerpt.node_id, &replica.state);
+        self.consensus.reader.pass(deadline).await?;
+        let (node_id, state) = (excerpt.node_id, &self.consensus.state);
         if excerpt.cluster_id != audit.owner().cluster_id
             || !(1..state.applied().next_node_id).contains(&node_id)
         {
             return Err(rejected("their node does not belong to this cluster"));
         }
-        if leader::is_member(&replica.raft, node_id) {
+        if self.consensus.is_member(node_id) {
             return Err(rejected(&format!(
                 "their node is still a member. Run `dancu cluster remove {node_id}` first"
             )));
         }
-        if self.policies()?.restriction().withdrawn_node_ids.contains(&node_id) {
+        if state.view().policies().restriction().withdrawn_node_ids.contains(&node_id) {
             return Err(rejected("the keys of their node were withdrawn"));
         }
         // The excerpt must agree with the longest copy, not only with this one.
-        catch_up_with_voters(replica, audit, node_id).await;
+        catch_up_with_voters(self, audit, node_id).await;
         let (copies, head, committed) =
             (audit.clone(), state.audit_head(node_id)?, state.audit_checkpoint(node_id)?);
         let store = move || Ok((copies.open_copy(node_id, &head)?, copies.salvage(excerpt, committed)?));
         let stored = {
-            let _turn = replica.transfers.copying.lock().await;
+            let _turn = self.transfers.copying.lock().await;
             audit::blocking(store).await?
         };
         let (first, size) = stored.map_err(|error| match error {
@@ -59,11 +60,11 @@ impl Node {
         if first < size {
             tracing::info!(node_id, first, end = size, "stored salvaged audit records of a removed node");
         }
-        let copies = Copies::list(replica, node_id).await;
+        let copies = Copies::list(self, node_id).await;
         Ok(SalvageAuditRecordsResponse {
             size,
             pending_records: copies.lacking_of_log(node_id, size, copies.majority()),
-            known_size: copies.known_size(replica, node_id)?.max(size),
+            known_size: copies.known_size(self, node_id)?.max(size),
         })
     }
 }

@@ -18,8 +18,8 @@ use dancu_runtime::metrics::Metrics;
 use rand::RngExt as _;
 use tokio::time::{Instant, sleep_until};
 
-use crate::raft::replica::{Replica, upgrade_after};
-use crate::raft::timers;
+use dancu_consensus::Consensus;
+use dancu_consensus::upgrade_after;
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::log::LogStore;
 use dancu_store::storage::state::StateStore;
@@ -31,20 +31,21 @@ const FIRST: Duration = Duration::from_secs(5);
 /// The shortest time from the start of a pass to that of the next one.
 const INTERVAL: Duration = Duration::from_mins(1);
 
-/// Starts the task, unless the rate is 0. It ends with the replica.
-pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
+/// Starts the task, unless the rate is 0. It ends with its owner.
+pub fn start(consensus: &Arc<Consensus>, config: &NodeConfig) {
     let (mb_per_second, data) = (config.storage.scrub_mb_per_second, config.data_dir.clone());
     if mb_per_second == 0 {
         return;
     }
     let per_mb = Duration::from_secs(1) / mb_per_second;
-    let files = replica.state.files().clone();
-    let (stopping, weak) = (replica.stopping.clone(), Arc::downgrade(replica));
+    let files = consensus.state.files().clone();
+    let (stopping, weak) = (consensus.stopping.clone(), Arc::downgrade(consensus));
     tokio::spawn(stopping.run_until_cancelled_owned(async move {
         let mut pause = FIRST;
-        while let Some(replica) = upgrade_after(&weak, pause).await {
-            let (begun, metrics, fault) = (Instant::now(), replica.metrics.clone(), replica.fault.clone());
-            drop(replica);
+        while let Some(consensus) = upgrade_after(&weak, pause).await {
+            let (begun, metrics, fault) =
+                (Instant::now(), consensus.metrics.clone(), consensus.fault.clone());
+            drop(consensus);
             if let Err(error) = pass(&files, &data, || live_files(&weak), per_mb, &metrics).await {
                 return fault.declare(error.to_string());
             }
@@ -69,8 +70,8 @@ fn table_files(log: &LogStore, state: &StateStore) -> Result<Vec<PathBuf>, Stora
 }
 
 /// The replica's current table files; none once the replica is gone.
-async fn live_files(replica: &Weak<Replica>) -> Result<Vec<PathBuf>, StorageError> {
-    let stores = replica.upgrade().map(|replica| (replica.log.clone(), replica.state.clone()));
+async fn live_files(consensus: &Weak<Consensus>) -> Result<Vec<PathBuf>, StorageError> {
+    let stores = consensus.upgrade().map(|consensus| (consensus.log.clone(), consensus.state.clone()));
     let Some((log, state)) = stores else { return Ok(Vec::new()) };
     background::run(move || table_files(&log, &state)).await?
 }
@@ -84,7 +85,7 @@ async fn pass<F: Future<Output = Result<Vec<PathBuf>, StorageError>>>(
     metrics: &Metrics,
 ) -> Result<(), StorageError> {
     let mut paths = list().await?;
-    let first = timers::random().random_range(0..=paths.len());
+    let first = dancu_consensus::random().random_range(0..=paths.len());
     paths.rotate_left(first);
     let mut is_complete = true;
     for path in paths {

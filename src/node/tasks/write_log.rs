@@ -15,10 +15,9 @@ use dancu_proto::{WRITE_LOG, WRITE_LOG_NAME};
 use dancu_runtime::machine::{self, now_ms};
 use tokio::time::Instant;
 
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::replica::Replica;
 use crate::tasks::audit_sync::commit;
+use dancu_consensus::Consensus;
+use dancu_consensus::Error;
 use dancu_store::audit::writes::start_after_retention;
 use dancu_store::audit::{self, Audit};
 use dancu_store::storage::state::WriteRecords;
@@ -30,14 +29,14 @@ const COPY_BYTES: usize = 1 << 20;
 const DELETE_BYTES: usize = 256 << 10;
 
 /// Copies the records that this node has applied. Starts no further step after `deadline`.
-pub(super) async fn copy(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) -> Result<(), Error> {
-    let recorded = replica.state.recorded_writes();
-    let (copies, head) = (audit.clone(), replica.state.audit_head(WRITE_LOG)?);
+pub(super) async fn copy(consensus: &Consensus, audit: &Arc<Audit>, deadline: Instant) -> Result<(), Error> {
+    let recorded = consensus.state.recorded_writes();
+    let (copies, head) = (audit.clone(), consensus.state.audit_head(WRITE_LOG)?);
     let open = move || if head.end > 0 { copies.open_copy(WRITE_LOG, &head) } else { copies.copied_writes() };
     let mut held = audit::blocking(open).await??;
     while held < recorded {
         // The last record of the copy is read too, to confirm that the new ones continue it.
-        let (read, audit) = (read(replica, held.saturating_sub(1), COPY_BYTES).await?, audit.clone());
+        let (read, audit) = (read(consensus, held.saturating_sub(1), COPY_BYTES).await?, audit.clone());
         let before = std::mem::replace(&mut held, audit::blocking(move || audit.copy_writes(&read)).await??);
         if held == before {
             return Err(Error::Fault(format!("the state lacks record {held} of the write log")));
@@ -49,18 +48,18 @@ pub(super) async fn copy(replica: &Replica, audit: &Arc<Audit>, deadline: Instan
     Ok(())
 }
 
-pub(super) async fn read(replica: &Replica, from: u64, max_bytes: usize) -> Result<WriteRecords, Error> {
-    let state = replica.state.clone();
+pub(super) async fn read(consensus: &Consensus, from: u64, max_bytes: usize) -> Result<WriteRecords, Error> {
+    let state = consensus.state.clone();
     Ok(machine::blocking(move || state.write_records(from, max_bytes)).await??)
 }
 
 /// Copies the records of all acknowledged writes, as far as that is possible by `deadline`. Returns the size of the write
 /// log, and the time at which this node confirmed that it had applied all writes, or 0 if it could not.
-pub(super) async fn catch_up(replica: &Replica, audit: &Arc<Audit>, deadline: Instant) -> (u64, u64) {
+pub(super) async fn catch_up(consensus: &Consensus, audit: &Arc<Audit>, deadline: Instant) -> (u64, u64) {
     let asked_at_ms = now_ms();
-    let is_confirmed = replica.pass(deadline).await.is_ok();
-    let known = replica.state.recorded_writes();
-    if let Err(error) = copy(replica, audit, deadline).await {
+    let is_confirmed = consensus.reader.pass(deadline).await.is_ok();
+    let known = consensus.state.recorded_writes();
+    if let Err(error) = copy(consensus, audit, deadline).await {
         // The coverage shows the missing records, and the periodic task reports the error.
         tracing::debug!(%error, "copying the write log failed");
     }
@@ -69,11 +68,11 @@ pub(super) async fn catch_up(replica: &Replica, audit: &Arc<Audit>, deadline: In
 
 /// How much of the write log is indexed. `known` is its size at `asked_at_ms`.
 pub(super) async fn coverage(
-    replica: &Replica,
+    consensus: &Consensus,
     audit: &Arc<Audit>,
     (known, asked_at_ms): (u64, u64),
 ) -> Result<LogCoverage, Error> {
-    let (state, audit) = (replica.state.clone(), audit.clone());
+    let (state, audit) = (consensus.state.clone(), audit.clone());
     let revision = state.view().revision();
     let start = machine::blocking(move || state.write_log_start()).await??;
     let looked = audit::blocking(move || {
@@ -90,46 +89,46 @@ pub(super) async fn coverage(
         held,
         known: known.max(held),
         asked_at_ms,
-        writes: Some(WriteCoverage { recording: replica.state.level() >= VERSION_4, after_revision }),
+        writes: Some(WriteCoverage { recording: consensus.state.level() >= VERSION_4, after_revision }),
         ..LogCoverage::default()
     })
 }
 
 /// Returns this node's newest checkpoint of the write log, signing a new one if the last does not cover the whole copy.
 pub(super) async fn checkpoint(
-    replica: &Replica,
+    consensus: &Consensus,
     audit: &Arc<Audit>,
     deadline: Instant,
 ) -> Result<Option<Checkpoint>, Error> {
-    let known = || replica.state.write_log_checkpoint(audit.owner().node_id);
+    let known = || consensus.state.write_log_checkpoint(audit.owner().node_id);
     let (signer, last) = (audit.clone(), known()?);
     let before = last.clone();
     match audit::blocking(move || signer.sign_writes(before.as_ref())).await?? {
-        Some(signed) => commit(replica, signed, known, deadline).await.map(Some),
+        Some(signed) => commit(consensus, signed, known, deadline).await.map(Some),
         None => Ok(last),
     }
 }
 
 /// On the leader, deletes from the state some records before the position `expired` that every voter has copied and signed. Returns
 /// true if it deleted any.
-pub(crate) async fn retain(replica: &Replica, expired: u64) -> Result<bool, Error> {
-    if !replica.leads() {
+pub(crate) async fn retain(consensus: &Consensus, expired: u64) -> Result<bool, Error> {
+    if !consensus.leads() {
         return Ok(false);
     }
-    let mut end = replica.state.recorded_writes().min(expired);
-    for voter in leader::voters(&replica.raft) {
-        end = end.min(replica.state.write_log_checkpoint(voter)?.map_or(0, |signed| signed.size));
+    let mut end = consensus.state.recorded_writes().min(expired);
+    for voter in consensus.voters() {
+        end = end.min(consensus.state.write_log_checkpoint(voter)?.map_or(0, |signed| signed.size));
     }
-    let first = replica.state.write_log_start()?.first;
+    let first = consensus.state.write_log_start()?.first;
     if end <= first {
         return Ok(false);
     }
-    let oldest = read(replica, first, DELETE_BYTES).await?;
+    let oldest = read(consensus, first, DELETE_BYTES).await?;
     let write_log_start = start_after_retention(&oldest, end)?;
     if write_log_start.is_none() {
         return Ok(false);
     }
     let op = Op::CompactHistory(CompactHistory { write_log_start, ..CompactHistory::default() });
     // After a failure, the next leader or the next call tries again.
-    Ok(replica.propose_background(op).await.is_ok())
+    Ok(consensus.writer.propose_background(op).await.is_ok())
 }

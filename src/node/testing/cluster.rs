@@ -12,7 +12,8 @@ use dancu_testkit::waiting;
 use tempfile::TempDir;
 use tokio::time::Instant;
 
-use crate::raft::{Error, Node};
+use crate::raft::Error;
+pub use crate::raft::Node;
 
 /// The longest wait for any condition.
 pub const TIMEOUT: Duration = Duration::from_secs(60);

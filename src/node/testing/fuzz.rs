@@ -26,6 +26,7 @@
 
 use std::path::Path;
 
+use dancu_consensus::fuzz as consensus;
 use dancu_domain::{date, identifier, text, validate};
 use dancu_lists::import::fuzz as import;
 use dancu_proto::{cluster, peer, registry, store};
@@ -34,7 +35,7 @@ use dancu_runtime::config::sample::render;
 use prost::Message;
 use unicode_normalization::UnicodeNormalization;
 
-use crate::{raft, service};
+use crate::service;
 use dancu_store::{receipt, storage};
 
 /// Decodes an input, and panics if a property is violated.
@@ -92,14 +93,14 @@ fn message<M: Message + Default + PartialEq>(bytes: &[u8]) -> Option<M> {
 fn of_peer(input: &[u8]) {
     let (kind, bytes) = split(input, 7);
     match kind {
-        0 => raft::fuzz::entry(bytes),
-        1 => drop(message::<peer::AppendRequest>(bytes).inspect(raft::fuzz::append)),
+        0 => consensus::entry(bytes),
+        1 => drop(message::<peer::AppendRequest>(bytes).inspect(consensus::append)),
         2 => {
             if let Some(manifest) = message::<peer::OfferSnapshotRequest>(bytes).and_then(|m| m.manifest) {
-                raft::fuzz::manifest(&manifest);
+                consensus::manifest(&manifest);
             }
         }
-        3 => drop(message::<store::Membership>(bytes).inspect(raft::fuzz::membership)),
+        3 => drop(message::<store::Membership>(bytes).inspect(consensus::membership)),
         4 => drop(message::<store::Batch>(bytes)),
         5 => drop((message::<peer::ForwardRequest>(bytes), message::<peer::AdminRequest>(bytes))),
         _ => drop((

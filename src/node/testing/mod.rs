@@ -10,7 +10,7 @@ use std::sync::Arc;
 use dancu_runtime::config::NodeConfig;
 use dancu_runtime::metrics::Metrics;
 
-use crate::raft::stores;
+use crate::stores;
 use dancu_store::storage::state;
 pub use dancu_store::storage::state::Wrong;
 #[doc(hidden)]

@@ -157,11 +157,13 @@ fn log_filters_use_the_public_paths_of_modules() {
 
     let level = "warn,dancu::raft=debug,dancu::raft::peer=error,dancu::tls=debug,dancu::cli::node=debug";
     let filter = LogConfig { level: level.to_owned(), ..LogConfig::default() }.filter().unwrap();
-    for target in ["dancu_node::raft::node", "dancu_runtime::tls::expiry", "dancu_cli::node"] {
+    for target in
+        ["dancu_node::host::node", "dancu_consensus::reads", "dancu_runtime::tls::expiry", "dancu_cli::node"]
+    {
         assert!(filter.would_enable(target, &Level::DEBUG), "{target}");
     }
     assert!(!filter.would_enable("dancu_store::storage", &Level::INFO));
-    assert!(!filter.would_enable("dancu_node::raft::peer::server", &Level::WARN));
+    assert!(!filter.would_enable("dancu_consensus::replication::network", &Level::WARN));
 }
 
 #[test]
@@ -178,6 +180,10 @@ fn log_filters_follow_modules_that_moved() {
         ("dancu::raft=debug", "dancu_node::tasks::scrub", true),
         ("dancu_node::raft::scrub=debug", "dancu_node::tasks::scrub", true),
         ("dancu::raft::peer=debug", "dancu_node::tasks::scrub", false),
+        ("dancu_node=debug", "dancu_consensus::health::stall", true),
+        ("dancu::raft::stall=debug", "dancu_consensus::health::stall", true),
+        ("dancu::raft::stall=debug", "dancu_consensus::health::timers", false),
+        ("dancu_node::raft::peer::snapshot=debug", "dancu_consensus::replication::snapshot", true),
         ("dancu_store=warn,dancu_node=debug", "dancu_store::backup", false),
     ] {
         assert_eq!(enables(modules, target), expected, "{modules} {target}");

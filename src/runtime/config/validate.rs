@@ -41,7 +41,7 @@ impl NodeConfig {
 
 /// Modules of the Raft library that are silenced unless `log.level` lists them. They log a line for every heartbeat and
 /// vote request that a dead node does not answer, and they repeat storage errors. dancu logs each of these events once
-/// itself, in `raft::presence` and `raft::fault`.
+/// itself, in the modules `health::presence` and `fault` of `dancu-consensus`.
 const REPETITIVE: [&str; 7] = [
     "openraft::core::heartbeat",
     "openraft::core::raft_core",
@@ -85,16 +85,45 @@ impl LogConfig {
 
 /// The log targets that a filter's target also means. The `dancu` crate re-exports whole crates (`dancu::cli` is `dancu_cli`) and
 /// the modules of three more (`dancu::raft` is `dancu_node::raft`), while a log line carries the path of its definition. Filters
-/// written for release 0.4.0 expect the modules of `dancu_store` in `dancu_node`, and those of `tasks` in `raft`.
+/// written for release 0.4.0 expect the modules of `dancu_store` in `dancu_node`, and those of `tasks` in `raft`. Those
+/// written for release 0.6.0 also expect the modules of `host` and of `dancu_consensus` in `raft`.
 fn in_crates(target: &str) -> Vec<String> {
     let (prefixes, path): (&[&str], _) = match target.split_once("::") {
         Some(("dancu", path)) => (&["dancu_", "dancu_node::", "dancu_runtime::", "dancu_store::"], path),
         Some(("dancu_node", path)) => (&["dancu_store::"], path),
-        None if target == "dancu_node" => (&["dancu_store"], ""),
+        None if target == "dancu_node" => (&["dancu_store", "dancu_consensus"], ""),
         _ => return Vec::new(),
     };
-    let task = path.strip_prefix("raft").map(|task| format!("dancu_node::tasks{task}"));
-    prefixes.iter().map(|prefix| format!("{prefix}{path}")).chain(task).collect()
+    let moved = path.strip_prefix("raft").map(moved_from_raft).unwrap_or_default();
+    prefixes.iter().map(|prefix| format!("{prefix}{path}")).chain(moved).collect()
+}
+
+/// The places to which a module of `raft` may have moved. `module` is the rest of its path, such as `::peer::network`.
+fn moved_from_raft(module: &str) -> Vec<String> {
+    const OF_RAFT: [&str; 9] = [
+        "dancu_node::tasks",
+        "dancu_node::host",
+        "dancu_consensus",
+        "dancu_consensus::engine",
+        "dancu_consensus::health",
+        "dancu_consensus::reads",
+        "dancu_consensus::writes",
+        "dancu_consensus::membership",
+        "dancu_consensus::replication",
+    ];
+    const OF_PEER: [&str; 4] = [
+        "dancu_node::host::peer_service",
+        "dancu_consensus::peers",
+        "dancu_consensus::replication",
+        "dancu_consensus::inbound",
+    ];
+    match module.strip_prefix("::peer") {
+        Some(module) => OF_PEER.iter().map(|parent| format!("{parent}{module}")).collect(),
+        None if module.is_empty() => {
+            [&OF_RAFT[..3], &["dancu_node::stores"]].concat().iter().map(ToString::to_string).collect()
+        }
+        None => OF_RAFT.iter().map(|parent| format!("{parent}{module}")).collect(),
+    }
 }
 
 impl RaftConfig {

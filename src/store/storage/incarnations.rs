@@ -168,6 +168,20 @@ mod tests {
     }
 
     #[test]
+    fn backup_of_a_member_is_remembered_across_restarts_until_it_reports_none() {
+        let dir = tempfile::tempdir().unwrap();
+        let incarnations = Incarnations::open(dir.path(), CLUSTER).unwrap();
+        for (member, writes_backup) in [(2, true), (3, true), (4, false), (3, false)] {
+            incarnations.set_writes_backup(member, writes_backup).unwrap();
+        }
+        incarnations.remember(KnownMember { problem: "its disk is full".to_owned(), ..known(2, 0) }).unwrap();
+        drop(incarnations);
+
+        let restarted = Incarnations::open(dir.path(), CLUSTER).unwrap();
+        assert_eq!([2, 3, 4].map(|member| restarted.writes_backup(member)), [true, false, false]);
+    }
+
+    #[test]
     fn disk_image_lacks_the_ids_generated_after_it() {
         let (folder, image) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let first = Incarnations::open(folder.path(), CLUSTER).unwrap().newest();

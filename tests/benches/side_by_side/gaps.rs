@@ -2,7 +2,7 @@
 //! verification.
 //!
 //! A provincial node can serve linearizable reads without a leader, by asking the voters whether it has applied every entry in
-//! their logs. This does not work if a write was in flight when the leader died (see `src/node/raft/quorum_read.rs`). The gap is
+//! their logs. This does not work if a write was in flight when the leader died (see `src/consensus/reads/quorum_read.rs`). The gap is
 //! therefore measured both without writes and with continuous writes.
 
 use parking_lot::Mutex;

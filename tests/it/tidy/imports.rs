@@ -4,32 +4,45 @@ use super::source::Source;
 
 /// For each module of `dancu-node` and `dancu-store`, the modules of its crate that it may use besides itself and `testing`. A
 /// module that is not listed is an error.
-const MAY_USE: [(&str, &[&str]); 11] = [
+const MAY_USE: [(&str, &[&str]); 13] = [
     ("build", &[]),
     ("lib", &[]),
-    ("service", &["tasks", "raft"]),
-    ("tasks", &["raft"]),
-    ("raft", &[]),
-    ("simulation", &["service", "raft"]),
+    ("service", &["raft", "tasks"]),
+    ("raft", &["host", "tasks"]),
+    ("host", &["tasks", "stores"]),
+    ("tasks", &["stores"]),
+    ("stores", &[]),
+    ("simulation", &["service", "raft", "host"]),
     ("backup", &["audit", "storage"]),
     ("receipt", &["audit", "storage"]),
     ("audit", &["storage"]),
     ("storage", &[]),
     // Fixtures and fuzz targets reach into most modules. Nodes are built without them.
-    ("testing", &["service", "raft", "backup", "audit", "storage"]),
+    ("testing", &["service", "raft", "stores", "backup", "audit", "storage"]),
 ];
 
-/// The files of `raft` that may use `tasks`: they assemble a node, report its status and serve its peers.
-const HOSTS_OF_TASKS: [&str; 5] = ["mod.rs", "node.rs", "peer/server.rs", "replica.rs", "status.rs"];
+/// The modules of `dancu-consensus`. Each may use only those before it, and `testing`.
+const CONSENSUS_LAYERS: [&str; 15] = [
+    "error",
+    "fault",
+    "engine",
+    "peers",
+    "context",
+    "health",
+    "reads",
+    "writes",
+    "membership",
+    "replication",
+    "inbound",
+    "consensus",
+    "read_modes",
+    "status",
+    "testing",
+];
 
 /// Crates that only one module may use, so that replacing them affects only that module.
-const OWNED: [(&str, &str); 5] = [
-    ("openraft", "raft"),
-    ("rocksdb", "storage"),
-    ("rcgen", "tls"),
-    ("tokio_rustls", "tls"),
-    ("x509_parser", "tls"),
-];
+const OWNED: [(&str, &str); 4] =
+    [("rocksdb", "storage"), ("rcgen", "tls"), ("tokio_rustls", "tls"), ("x509_parser", "tls")];
 
 /// The parts of the standard library that the domain must not use, because it has no clock, disk or network. Its Cargo.toml
 /// excludes everything else.
@@ -44,18 +57,29 @@ pub fn direction(source: &Source) -> Vec<String> {
             source.path
         )];
     };
-    let hosts_tasks =
-        source.path.strip_prefix("src/node/raft/").is_some_and(|it| HOSTS_OF_TASKS.contains(&it));
     let mut complaints: Vec<String> = uses(&source.code, "crate")
         .into_iter()
         .filter(|used| used != top && !allowed.contains(&used.as_str()) && used != "testing")
-        .filter(|used| !(hosts_tasks && used == "tasks"))
         // Macros and types at the crate root are not modules.
         .filter(|used| MAY_USE.iter().any(|(folder, _)| folder == used))
         .map(|used| format!("{}: {top} must not use {used}", source.path))
         .collect();
     complaints.dedup();
     complaints
+}
+
+/// Finds uses of a later layer of `dancu-consensus`. Its `lib.rs` re-exports from all of them.
+pub fn consensus_layers(source: &Source) -> Vec<String> {
+    let top = source.module();
+    let Some(own) = CONSENSUS_LAYERS.iter().position(|layer| *layer == top) else {
+        let unlisted =
+            format!("{}: the module {top} is not a layer in tests/it/tidy/imports.rs", source.path);
+        return (top != "lib").then_some(unlisted).into_iter().collect();
+    };
+    let used = uses(&source.code, "crate").into_iter();
+    used.filter(|used| used != "testing" && !CONSENSUS_LAYERS[..=own].contains(&used.as_str()))
+        .map(|used| format!("{}: {top} must not use {used}", source.path))
+        .collect()
 }
 
 /// Finds uses of a later layer of `domain::command`. The rest of the domain precedes all of them.
@@ -167,16 +191,24 @@ fn forbidden_use_is_found() {
         bad("src/store/storage/log.rs", "use crate::{proto::store, raft::{Node, service}, service};"),
         2
     );
-    assert_eq!(bad("src/node/raft/barrier.rs", "use crate::tasks::scrub;"), 1);
-    assert_eq!(bad("src/node/raft/replica.rs", "use crate::tasks::scrub;"), 0);
+    assert_eq!(bad("src/node/tasks/scrub.rs", "use crate::host::replica::Replica;"), 1);
+    assert_eq!(bad("src/node/host/replica.rs", "use crate::tasks::scrub;"), 0);
     assert_eq!(bad("src/node/helpers/mod.rs", ""), 1);
     assert_eq!(
-        bad(
-            "src/node/raft/mod.rs",
-            "use crate::{proto::store, testing}; // crate::service\nuse crate::raft::b;"
-        ),
+        bad("src/node/raft.rs", "use crate::{proto::store, testing}; // crate::service\nuse crate::raft::b;"),
         0
     );
+}
+
+#[test]
+fn later_layer_of_consensus_is_found() {
+    let bad = |path: &str, code: &str| consensus_layers(&Source::new(path, code)).len();
+    assert_eq!(
+        bad("src/consensus/reads/barrier.rs", "use crate::{health::stall, reads::age, writes::Writer};"),
+        1
+    );
+    assert_eq!(bad("src/consensus/reads/barrier.rs", "use crate::Writer;"), 1);
+    assert_eq!(bad("src/consensus/helpers.rs", ""), 1);
 }
 
 #[test]
@@ -188,9 +220,9 @@ fn storage_in_the_api_is_found() {
 #[test]
 fn crate_outside_its_folder_is_found() {
     let bad = |path: &str, code: &str| owned_crates(&Source::new(path, code)).len();
-    assert_eq!(bad("src/node/service/mod.rs", "use openraft::Raft;"), 1);
-    assert_eq!(bad("src/node/raft/mod.rs", "use openraft::Raft; let e: rocksdb::Error;"), 1);
-    assert_eq!(bad("src/node/service/mod.rs", "// openraft\nlet openraft_like = \"rocksdb\";"), 0);
+    assert_eq!(bad("src/store/audit/mod.rs", "use rocksdb::DB;"), 1);
+    assert_eq!(bad("src/store/storage/mod.rs", "use rocksdb::DB; let e: rcgen::Error;"), 1);
+    assert_eq!(bad("src/node/service/mod.rs", "// rocksdb\nlet rocksdb_like = \"rocksdb\";"), 0);
 }
 
 #[test]

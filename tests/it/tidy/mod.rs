@@ -2,7 +2,7 @@
 //!
 //! | File | What it checks |
 //! |---|---|
-//! | imports.rs | Modules of `dancu-node` and `dancu-store` import only the modules and crates (openraft, rocksdb) that they are allowed to use. Unsafe code stays in one file. |
+//! | imports.rs | Modules of `dancu-consensus`, `dancu-node` and `dancu-store` import only the modules and crates (such as rocksdb) that they are allowed to use. Unsafe code stays in one file. |
 //! | sizes.rs | Files and functions do not exceed their maximum length. |
 //! | words.rs | Every file has module docs, no file contains a forbidden word, and property tests are seeded. |
 //! | proto.rs | Every declaration in a .proto file has a comment. |
@@ -41,6 +41,7 @@ fn check_rust(folders: &[&str], rule: impl Fn(&Source) -> Vec<String>) {
 #[test]
 fn folders_are_used_in_one_direction() {
     check_rust(&["src/node", "src/store"], imports::direction);
+    check_rust(&["src/consensus"], imports::consensus_layers);
     check_rust(&["src/node/service"], imports::state_through_raft);
     check_rust(&["src/domain"], imports::command_layers);
 }

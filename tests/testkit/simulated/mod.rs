@@ -169,13 +169,10 @@ pub fn set_delays(delays: BTreeMap<Stage, (f64, Duration)>) {
     DELAYS.set(delays);
 }
 
-/// Sometimes waits, as set by [`set_delays`].
-pub async fn delay(stage: Stage) {
-    if let Some((chance, longest)) = DELAYS.with_borrow(|delays| delays.get(&stage).copied())
-        && Random.random_bool(chance)
-    {
-        tokio::time::sleep(longest.mul_f64(Random.random())).await;
-    }
+/// Draws a delay, as set by [`set_delays`].
+pub fn draw_delay(stage: Stage) -> Option<Duration> {
+    let (chance, longest) = DELAYS.with_borrow(|delays| delays.get(&stage).copied())?;
+    Random.random_bool(chance).then(|| longest.mul_f64(Random.random()))
 }
 
 /// The random number generator of this thread.

@@ -16,7 +16,7 @@ use tonic::transport::server::Connected;
 use tonic::transport::{Channel, Endpoint, Uri};
 use turmoil::net::{TcpListener, TcpStream};
 
-use super::{GrayFault, Stage, delay, poll_without};
+use super::{GrayFault, Stage, draw_delay, poll_without};
 
 /// The connections of a link are spread over this many paths by their source port, as routers do.
 pub const PATHS: u16 = 4;
@@ -77,7 +77,9 @@ impl Stream {
         let tcp = TcpStream::connect(address).await?;
         let (caller, callee) = (tcp.local_addr()?, tcp.peer_addr()?.ip());
         let stream = Self { tcp, caller, callee, is_caller: true, peers_of: None, pause: None };
-        delay(Stage::Connect).await;
+        if let Some(delay) = draw_delay(Stage::Connect) {
+            sleep(delay).await;
+        }
         poll_fn(|context| stream.poll_effects(Effect::StallSetup, context)).await?;
         Ok(stream)
     }

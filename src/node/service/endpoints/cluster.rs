@@ -67,7 +67,7 @@ service! {
         async |order, it| order.within(Box::pin(order.node.salvage_audit_records(it.excerpt, order.deadline))).await;
     order hold_level(HoldLevelRequest) -> HoldLevelResponse = async |order, _| {
         order.check_forwarding(None)?;
-        order.within(async { order.node.replica()?.hold_everywhere().await }).await
+        order.within(async { order.node.replica()?.version.hold_everywhere().await }).await
     };
     order trigger_snapshot(TriggerSnapshotRequest) -> TriggerSnapshotResponse = async |order, _| {
         let snapshot_index = order.within(order.node.trigger_snapshot(order.deadline)).await?;
@@ -114,7 +114,7 @@ impl AdminCall {
     fn check_forwarding(&self, op: Option<&Op>) -> Result<(), Status> {
         let replica = self.node.replica()?;
         // A removed node has a clearer error.
-        if replica.contact.is_removed() || replica.may_administer(op) {
+        if replica.is_removed() || replica.trust.may_administer(op) {
             return Ok(());
         }
         Err(referral::refer(&self.node, api::NODE_MAY_NOT_ADMINISTER))

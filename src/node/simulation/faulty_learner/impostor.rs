@@ -33,9 +33,9 @@ use tokio::time::{sleep, timeout};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::{OUTSIDER, RESIDENT};
-use crate::raft::replica::Replica;
-use crate::raft::trust::Rpc;
-use crate::raft::trust::tests::{Caller, command_of};
+use crate::host::replica::Replica;
+use crate::host::trust::Rpc;
+use crate::host::trust::tests::{Caller, command_of};
 use crate::simulation::cluster::PEER_PORT;
 use crate::simulation::swarm::pick;
 
@@ -156,7 +156,8 @@ impl Generator {
         self.count("answered", method.name());
         if method.name() == Rpc::Append.name() {
             let AppendRequest { prev, mut entries, commit, .. } =
-                crate::raft::peer::compression::decompress(AppendRequest::decode(request).unwrap()).unwrap();
+                dancu_consensus::peers::compression::decompress(AppendRequest::decode(request).unwrap())
+                    .unwrap();
             self.index = commit.unwrap_or_default().index;
             let log_id = entries.pop().map_or(prev, |entry| Entry::decode(entry).unwrap().log_id);
             let plausible = match self.random.random_bool(self.honesty) {

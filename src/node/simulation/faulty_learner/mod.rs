@@ -1,7 +1,7 @@
 //! A restricted province is taken over by a program that sends arbitrary well-formed requests and responses (`impostor`). The other
 //! nodes must keep serving without an election, and nothing outside the province's assignment may change.
 //!
-//! The simulation has no TLS, so the impostor keeps its own node id. `raft::trust::tests` checks that certificates enforce that.
+//! The simulation has no TLS, so the impostor keeps its own node id. `host::trust::tests` checks that certificates enforce that.
 
 mod impostor;
 
@@ -31,10 +31,9 @@ use self::impostor::{Impostor, Tally};
 use super::cluster::{Cluster, Host};
 use super::invariants::Invariants;
 use super::{SUMMARY, TIMEOUT, network, operator, run_catching_panics, run_in_child};
-use crate::raft::leader;
-use crate::raft::replica::Replica;
-use crate::raft::trust::Rpc;
-use crate::raft::trust::tests::{agencies, command_of};
+use crate::host::replica::Replica;
+use crate::host::trust::Rpc;
+use crate::host::trust::tests::{agencies, command_of};
 
 /// The uids of a resident of the impostor's province, of a person elsewhere, and of another whom the clients keep changing.
 const RESIDENT: u64 = 1;
@@ -131,7 +130,7 @@ async fn work(cluster: Cluster, impostor: u64) -> turmoil::Result {
 /// Everything that the impostor must not change, as one node has it.
 fn outside(replica: &Replica, impostor: u64) -> (Arc<Policies>, String) {
     let (state, applied) = (&replica.state, replica.state.applied());
-    let mut members = leader::members(&replica.raft);
+    let mut members = replica.members();
     for (own, _) in members.iter_mut().filter(|(member, _)| member.node_id == impostor) {
         (own.peer_address, own.client_address) = Default::default();
     }
@@ -143,7 +142,7 @@ fn outside(replica: &Replica, impostor: u64) -> (Arc<Policies>, String) {
     let history = (applied.first_revision, state.write_log_start().unwrap());
     (
         state.view().policies().clone(),
-        format!("{:?}", (members, nodes, keys, person, history, replica.level_status())),
+        format!("{:?}", (members, nodes, keys, person, history, replica.version.status())),
     )
 }
 

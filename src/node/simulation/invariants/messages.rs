@@ -9,8 +9,8 @@
 use dancu_proto::store::Vote;
 
 use super::entries::{Entries, Leadership, leadership};
-use crate::raft::hooks::{Message, NodeState};
 use crate::simulation::coverage::RareState;
+use dancu_consensus::hooks::{Message, NodeState};
 
 fn leader(vote: &Vote) -> Leadership {
     (vote.term, vote.node_id)

@@ -1,5 +1,5 @@
 //! Invariants that must hold at every moment. After each tick, the simulation checks every entry and message of that tick
-//! (`raft::hooks`), and then the state of each node.
+//! (`dancu_consensus::hooks`), and then the state of each node.
 
 mod durable_first;
 mod entries;
@@ -13,7 +13,7 @@ use dancu_proto::store::LogId;
 
 use super::cluster::{Cluster, Host};
 use super::coverage::RareState;
-use crate::raft::hooks::{self, Event};
+use dancu_consensus::hooks::{self, Event};
 
 /// The observed state of a running member.
 struct Observed<'a> {
@@ -89,7 +89,7 @@ fn look(host: &Host) -> Option<Observed<'_>> {
         name: &host.name,
         start: host.starts(),
         node_id: replica.identity.node_id,
-        term: crate::raft::leader::term(&replica.raft),
+        term: replica.term(),
         durable,
         applied: replica.state.last_applied(),
         revision,

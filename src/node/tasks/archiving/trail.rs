@@ -5,7 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use dancu_proto::cluster::Member;
@@ -16,11 +16,13 @@ use tokio::time::Instant;
 use tonic::{Code, Status};
 
 use super::Archiving;
-use crate::raft::leader;
-use crate::raft::replica::{Replica, upgrade_after};
+use crate::stores;
+use crate::tasks::audit_calls;
 use crate::tasks::audit_fetch::CHUNK_TIMEOUT;
 use crate::tasks::audit_listing::Listing;
+use crate::tasks::audit_trail::AuditTrail;
 use crate::tasks::{audit_copies, audit_coverage};
+use dancu_consensus::upgrade_after;
 use dancu_store::backup::trail::{LogState, Logs, Manifest, TrailArchiver};
 use dancu_store::backup::{Archive, BackupError};
 
@@ -29,19 +31,22 @@ const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The nodes that have listed their logs. This node comes first.
 struct Sources<'a> {
-    replica: &'a Replica,
+    trail: &'a AuditTrail,
     /// The member is `None` for this node.
     lists: Vec<(Option<Member>, Listing)>,
     /// Why no central node has listed its logs; `None` if one has.
     unreached: Option<String>,
 }
 
-pub(super) async fn archive_periodically(replica: Weak<Replica>, every: Duration) {
+pub(super) async fn archive_periodically(trail: Weak<AuditTrail>, archiving: Arc<Archiving>) {
+    let every = archiving.log_every;
     let (mut archiver, mut pause, mut failing) = (None, every, false);
-    while let Some(replica) = upgrade_after(&replica, pause).await {
+    while let Some(trail) = upgrade_after(&trail, pause).await {
         let begun = Instant::now();
-        let is_running = !replica.stopping.is_cancelled() && replica.in_service().is_ok();
-        let Some(archiving) = replica.archiving.as_ref().filter(|_| is_running) else { return };
+        let is_running = !trail.consensus.stopping.is_cancelled() && trail.consensus.in_service().is_ok();
+        if !is_running {
+            return;
+        }
         // The other task opens the location, and reports it if that fails.
         let Some(place) = archiving.place.get() else { continue };
         let archiver = archiver.get_or_insert_with(|| {
@@ -51,8 +56,8 @@ pub(super) async fn archive_periodically(replica: Weak<Replica>, every: Duration
         // A call to a peer has a timer of the main runtime, which ends first. Polling that timer afterward would panic.
         let outcome = tokio::select! {
             biased;
-            () = replica.stopping.cancelled() => return,
-            outcome = round(&replica, archiving, archiver) => outcome,
+            () = trail.consensus.stopping.cancelled() => return,
+            outcome = round(&trail, &archiving, archiver) => outcome,
         };
         pause =
             if matches!(outcome, Ok(false)) { Duration::ZERO } else { every.saturating_sub(begun.elapsed()) };
@@ -62,7 +67,7 @@ pub(super) async fn archive_periodically(replica: Weak<Replica>, every: Duration
             }
             Ok(_) => {}
             Err(error) => {
-                replica.metrics.backup_failures_total.inc();
+                trail.consensus.metrics.backup_failures_total.inc();
                 if !std::mem::replace(&mut failing, true) {
                     tracing::warn!(%error, "archiving the audit trail failed; it will be retried");
                 }
@@ -74,17 +79,17 @@ pub(super) async fn archive_periodically(replica: Weak<Replica>, every: Duration
 
 /// Returns false if the archive still lacks records that can be uploaded at once.
 async fn round(
-    replica: &Replica,
+    trail: &AuditTrail,
     archiving: &Archiving,
     archiver: &mut TrailArchiver,
 ) -> Result<bool, BackupError> {
-    let agreed_ms = replica.calls.clocks.agreed(&replica.raft);
-    let sources = Sources::list(replica).await;
+    let agreed_ms = trail.consensus.agreed_time();
+    let sources = Sources::list(trail).await;
     let at_ms = agreed_ms.filter(|_| sources.unreached.is_none());
     let has_all = archiver.archive(sources.manifest(at_ms.unwrap_or(0))?, &sources).await?;
     match at_ms {
         Some(at_ms) if has_all => {
-            replica.metrics.backup_audit_newest_seconds.set(at_ms / 1000);
+            trail.consensus.metrics.backup_audit_newest_seconds.set(at_ms / 1000);
             archiving.record_trail(String::new(), true);
         }
         Some(_) => archiving.record_trail("older records are still being uploaded".to_owned(), false),
@@ -97,16 +102,16 @@ async fn round(
 }
 
 impl<'a> Sources<'a> {
-    async fn list(replica: &'a Replica) -> Self {
-        let is_central = leader::voters(&replica.raft).contains(&replica.identity.node_id);
-        let voters = leader::others(&replica.raft).filter(|(_, is_voter)| *is_voter);
+    async fn list(trail: &'a AuditTrail) -> Self {
+        let is_central = trail.consensus.voters().contains(&trail.consensus.identity.node_id);
+        let voters = trail.consensus.others().filter(|(_, is_voter)| *is_voter);
         let asking: Vec<_> = voters
             .map(|(voter, _)| async move {
-                let listed = replica.calls.list_audit_logs(&voter, LIST_TIMEOUT).await;
+                let listed = audit_calls::list(&trail.consensus.calls, &voter, LIST_TIMEOUT).await;
                 (Some(voter), listed.map(Listing))
             })
             .collect();
-        let own = (None, audit_copies::list(replica).await);
+        let own = (None, audit_copies::list(trail).await);
         let (mut lists, mut has_central, mut why) = (Vec::new(), false, "no central node responds");
         for (member, listed) in [own].into_iter().chain(join_all(asking).await) {
             match listed {
@@ -123,7 +128,7 @@ impl<'a> Sources<'a> {
                 Err(_) => {}
             }
         }
-        Self { replica, lists, unreached: (!has_central).then(|| why.to_owned()) }
+        Self { trail, lists, unreached: (!has_central).then(|| why.to_owned()) }
     }
 
     /// Combines the lists. Has no logs if auditing is off on all these nodes.
@@ -138,7 +143,7 @@ impl<'a> Sources<'a> {
             (log.known, log.known_at_ms) = (log.known.max(copy.known), log.known_at_ms.max(copy.known_at_ms));
         }
         if !logs.is_empty() {
-            for (member, _) in leader::members(&self.replica.raft) {
+            for (member, _) in self.trail.consensus.members() {
                 logs.entry(member.node_id).or_default().is_member = true;
             }
         }
@@ -146,19 +151,19 @@ impl<'a> Sources<'a> {
         for range in self.lists.iter().flat_map(|(_, listing)| &listing.0.missing) {
             if let Some(log) =
                 logs.get_mut(&range.node_id).filter(|log| range.first < log.first.min(range.end))
-                && audit_coverage::gap(self.replica, range.node_id, range.first..range.end)
+                && audit_coverage::gap(&self.trail.consensus, range.node_id, range.first..range.end)
                     .is_ok_and(|it| it.unavailable)
             {
                 log.first = range.first;
             }
         }
-        let state = &self.replica.state;
+        let state = &self.trail.consensus.state;
         for (node_id, log) in &mut logs {
             log.name = state.node(*node_id)?.unwrap_or_default().name;
             let committed = state.audit_checkpoint(*node_id)?.unwrap_or_default();
             (log.public_key, log.known) = (hex(&committed.public_key), log.known.max(committed.size));
         }
-        Ok(Manifest { origin: self.replica.signs_as().cluster_id, at_ms, logs })
+        Ok(Manifest { origin: stores::signer_of(&self.trail.consensus).cluster_id, at_ms, logs })
     }
 }
 
@@ -177,9 +182,16 @@ impl Logs for Sources<'_> {
         for (member, _) in holders {
             let read = match member {
                 Some(member) => {
-                    self.replica.calls.read_audit_excerpt(member, node_id, from, CHUNK_TIMEOUT).await
+                    audit_calls::read_excerpt(
+                        &self.trail.consensus.calls,
+                        member,
+                        node_id,
+                        from,
+                        CHUNK_TIMEOUT,
+                    )
+                    .await
                 }
-                None => audit_copies::read(self.replica, node_id, from, 0).await,
+                None => audit_copies::read(self.trail, node_id, from, 0).await,
             };
             match read {
                 Ok(excerpt) => return Ok(excerpt),
@@ -195,6 +207,6 @@ impl Logs for Sources<'_> {
     }
 
     fn sealed(&self, node_id: u64) -> u64 {
-        self.replica.state.audit_head(node_id).map_or(0, |head| head.end)
+        self.trail.consensus.state.audit_head(node_id).map_or(0, |head| head.end)
     }
 }

@@ -11,11 +11,12 @@ use dancu_store::storage::ranges::Ranges;
 use tokio::time::Instant;
 
 use super::{RETRY_INTERVAL, Round, Task};
-use crate::raft::error::Error;
-use crate::raft::replica::Replica;
+use crate::tasks::audit_calls;
 use crate::tasks::audit_fetch::CHUNK_TIMEOUT;
 use crate::tasks::audit_sync::is_central;
 use crate::tasks::write_log;
+use dancu_consensus::Consensus;
+use dancu_consensus::Error;
 
 /// The bytes of records that are read from this node's disk in one step.
 const STEP_BYTES: usize = 1 << 20;
@@ -39,7 +40,7 @@ pub(super) fn available(sources: &Sources) -> Ranges {
 
 /// The first entry with some of the `wanted` records that the sources have completely.
 fn first_buildable(
-    replica: &Replica,
+    consensus: &Consensus,
     node_id: u64,
     wanted: &Ranges,
     sources: &Sources,
@@ -47,7 +48,7 @@ fn first_buildable(
     let available = available(sources);
     for range in wanted.clone().within(&available).iter() {
         // The first entry may start before the range.
-        let entries = replica.state.audit_entries(node_id, range.start, 2)?.into_iter();
+        let entries = consensus.state.audit_entries(node_id, range.start, 2)?.into_iter();
         let mut entries = entries.filter(|it| it.first < range.end && available.covers(it.first..it.end));
         if let Some(entry) = entries.next() {
             return Ok(Some(entry));
@@ -64,12 +65,13 @@ impl Task {
         node_id: u64,
         log: &Segments,
     ) -> Result<bool, Error> {
-        let (replica, mut wanted) = (round.replica, round.catalog.unbuilt(node_id, log));
+        let consensus = &round.trail.consensus;
+        let mut wanted = round.catalog.unbuilt(node_id, log);
         // A node that does not vote applies its own retention period. It has lost the segment before its oldest one if that is not due.
-        if let Some(last) = log.first().checked_sub(1).filter(|_| !is_central(replica))
-            && let Some(entry) = replica.state.audit_entry(node_id, last)?
+        if let Some(last) = log.first().checked_sub(1).filter(|_| !is_central(consensus))
+            && let Some(entry) = consensus.state.audit_entry(node_id, last)?
             && entry.first <= last
-            && !self.is_due(replica, &entry)
+            && !self.is_due(round.trail, &entry)
         {
             wanted.insert(entry.first..entry.end);
         }
@@ -83,12 +85,12 @@ impl Task {
         if node_id == WRITE_LOG {
             sources.push((
                 Source::State,
-                (replica.state.write_log_start()?.first..replica.state.recorded_writes()).into(),
+                (consensus.state.write_log_start()?.first..consensus.state.recorded_writes()).into(),
             ));
         } else {
             for (voter, listing) in &round.voters {
                 // A node that does not vote may not list the voters' logs, and simply asks for its own.
-                let unlisted = if is_central(replica) { Ranges::default() } else { (0..u64::MAX).into() };
+                let unlisted = if is_central(consensus) { Ranges::default() } else { (0..u64::MAX).into() };
                 sources.push((
                     Source::Peer(voter.clone()),
                     listing.as_ref().map_or(unlisted, |it| it.held(node_id)),
@@ -97,21 +99,21 @@ impl Task {
         }
         // The tail comes first, so that it stays short while a long backlog of older segments is fetched.
         let of_tail = wanted.clone().within(&(log.tail_first()..u64::MAX).into());
-        let mut entry = first_buildable(replica, node_id, &of_tail, &sources)?;
+        let mut entry = first_buildable(consensus, node_id, &of_tail, &sources)?;
         if entry.is_none() {
-            entry = first_buildable(replica, node_id, &wanted, &sources)?;
+            entry = first_buildable(consensus, node_id, &wanted, &sources)?;
         }
         if entry.is_none() && round.voters.iter().all(|(_, listing)| listing.is_some()) {
             sources.extend(round.writer(node_id).await.map(|(writer, held)| (Source::Peer(writer), held)));
-            entry = first_buildable(replica, node_id, &wanted, &sources)?;
+            entry = first_buildable(consensus, node_id, &wanted, &sources)?;
         }
         let Some(entry) = entry else {
             self.postponed.push((node_id, wanted, Instant::now() + RETRY_INTERVAL));
             return Ok(false);
         };
-        let built = self.build_from_any(replica, &entry, &sources).await;
+        let built = self.build_from_any(consensus, &entry, &sources).await;
         if built.is_err() {
-            let is_costly = entry.bytes == u64::MAX && !is_central(replica);
+            let is_costly = entry.bytes == u64::MAX && !is_central(consensus);
             let pause = if is_costly { HOLE_RETRY_INTERVAL } else { RETRY_INTERVAL };
             self.postponed.push((node_id, (entry.first..entry.end).into(), Instant::now() + pause));
         }
@@ -121,16 +123,16 @@ impl Task {
     /// Builds a segment. After a failure, tries again without the first source, which may have wrong or damaged records.
     async fn build_from_any(
         &mut self,
-        replica: &Replica,
+        consensus: &Consensus,
         entry: &AuditCatalogEntry,
         sources: &Sources,
     ) -> Result<(), Error> {
-        let mut outcome = self.build(replica, entry, sources).await;
+        let mut outcome = self.build(consensus, entry, sources).await;
         for rest in (1..sources.len()).map(|skipped| &sources[skipped..]) {
             if outcome.is_ok() || !available(rest).covers(entry.first..entry.end) {
                 break;
             }
-            outcome = self.build(replica, entry, rest).await;
+            outcome = self.build(consensus, entry, rest).await;
         }
         let AuditCatalogEntry { node_id, first, end, .. } = entry;
         outcome.map_err(|error| {
@@ -140,18 +142,18 @@ impl Task {
 
     async fn build(
         &mut self,
-        replica: &Replica,
+        consensus: &Consensus,
         entry: &AuditCatalogEntry,
         sources: &Sources,
     ) -> Result<(), Error> {
         let (node_id, begun) = (entry.node_id, entry.clone());
-        let key = replica.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key;
+        let key = consensus.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key;
         let mut builder = self.step(move |audit| audit.begin_segment(&begun, &key)).await?;
         while !builder.is_complete() {
             let from = builder.next();
             let source = sources.iter().find(|(_, held)| held.contains(from));
             let (source, _) = source.ok_or_else(|| Error::Fault(format!("no source has record {from}")))?;
-            let excerpt = self.read(replica, source, node_id, from).await?;
+            let excerpt = self.read(consensus, source, node_id, from).await?;
             builder = self.step(move |_| builder.add(&excerpt).map(|()| builder)).await?;
         }
         self.step(move |audit| audit.install_segment(builder)).await
@@ -159,7 +161,7 @@ impl Task {
 
     pub(super) async fn read(
         &mut self,
-        replica: &Replica,
+        consensus: &Consensus,
         source: &Source,
         node_id: u64,
         from: u64,
@@ -167,11 +169,12 @@ impl Task {
         match source {
             Source::Local => self.step(move |audit| audit.excerpt(node_id, from, STEP_BYTES)).await,
             Source::State => {
-                let read = write_log::read(replica, from, STEP_BYTES).await?;
+                let read = write_log::read(consensus, from, STEP_BYTES).await?;
                 self.step(move |audit| audit.excerpt_of_writes(&read)).await
             }
             Source::Peer(member) => {
-                let read = replica.calls.read_audit_excerpt(member, node_id, from, CHUNK_TIMEOUT).await;
+                let read =
+                    audit_calls::read_excerpt(&consensus.calls, member, node_id, from, CHUNK_TIMEOUT).await;
                 read.map_err(|status| {
                     Error::Fault(format!("{} does not send them: {}", member.name, status.message()))
                 })

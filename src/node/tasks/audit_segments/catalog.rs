@@ -13,22 +13,21 @@ use dancu_store::audit::sealing::Unsealed;
 use tokio::time::Instant;
 
 use super::{Round, Task};
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::replica::Replica;
 use crate::tasks::retention;
+use dancu_consensus::Consensus;
+use dancu_consensus::Error;
 
 /// Timeout for the cluster to accept an entry.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Proposes an entry. Returns true if this node has applied the command, so that it does not propose the entry again.
-pub(super) async fn submit(replica: &Replica, seal: SealAuditSegment) -> bool {
+pub(super) async fn submit(consensus: &Consensus, seal: SealAuditSegment) -> bool {
     let (op, deadline) = (Some(Op::SealAuditSegment(seal.into())), Instant::now() + TIMEOUT);
-    if let Err(error) = replica.write(Command { op, ..Command::default() }, deadline).await {
+    if let Err(error) = consensus.writer.write(Command { op, ..Command::default() }, deadline).await {
         tracing::debug!(%error, "sealing a segment of the audit trail failed; it will be retried");
         return false;
     }
-    replica.pass(deadline).await.is_ok()
+    consensus.reader.pass(deadline).await.is_ok()
 }
 
 impl Round<'_> {
@@ -49,11 +48,12 @@ impl Round<'_> {
     ) -> Result<Option<Unsealed>, Error> {
         let (held, size) = (log.held(), log.size());
         // The records of a member are sealed only once it has signed them, so that the catalog never contradicts a checkpoint.
-        let is_member = leader::is_member(&self.replica.raft, node_id);
+        let is_member = self.trail.consensus.is_member(node_id);
         if size < head.end {
             // After a disaster, only the beginning of an entry may have survived. That part becomes an entry of its own.
             let is_final = node_id != WRITE_LOG && !is_member && self.no_voter_has(node_id, size..size + 1);
-            let records = self.replica.state.audit_entry(node_id, size)?.map(|entry| entry.first..size);
+            let records =
+                self.trail.consensus.state.audit_entry(node_id, size)?.map(|entry| entry.first..size);
             let records = records.filter(|records| is_final && held.covers(records.clone()));
             return Ok(records.map(|records| Unsealed { records, is_urgent: true, now_ms }));
         }
@@ -86,8 +86,9 @@ impl Round<'_> {
 impl Task {
     /// Proposes the next entry of a log, if one is due. Returns true if the catalog has changed.
     pub(super) async fn propose(&mut self, round: &Round<'_>, node_id: u64) -> Result<bool, Error> {
-        let (replica, head) = (round.replica, round.catalog.head(node_id));
-        let Some(now_ms) = replica.calls.clocks.agreed(&replica.raft) else { return Ok(false) };
+        let consensus = &round.trail.consensus;
+        let head = round.catalog.head(node_id);
+        let Some(now_ms) = consensus.agreed_time() else { return Ok(false) };
         let open = move |audit: &dancu_store::audit::Audit| {
             Ok(audit.segments_of(node_id)?.zip(audit.extent(node_id)))
         };
@@ -106,33 +107,33 @@ impl Task {
         };
         let Some(seal) = seal else {
             let has_start = node_id != WRITE_LOG && extent.first == 0 && extent.signed > 0;
-            if has_start && !round.catalog.knows_start(node_id) && replica.leads() {
+            if has_start && !round.catalog.knows_start(node_id) && consensus.leads() {
                 let entry = Some(AuditCatalogEntry { node_id, ..AuditCatalogEntry::default() });
-                submit(replica, SealAuditSegment { entry, ..SealAuditSegment::default() }).await;
+                submit(consensus, SealAuditSegment { entry, ..SealAuditSegment::default() }).await;
             }
             return Ok(false);
         };
         let last = seal.entry.as_ref().map_or(0, |entry| entry.end.saturating_sub(1));
-        Ok(submit(replica, seal).await && replica.state.audit_entry(node_id, last)?.is_some())
+        Ok(submit(consensus, seal).await && consensus.state.audit_entry(node_id, last)?.is_some())
     }
 
     /// On the leader, proposes the deletion of entries that are older than the longest retention period among the voters. Returns true
     /// if any were deleted.
     pub(super) async fn expire(&self, round: &Round<'_>) -> Result<bool, Error> {
-        let replica = round.replica;
-        if self.retention_ms == 0 || !replica.leads() {
+        let consensus = &round.trail.consensus;
+        if self.retention_ms == 0 || !consensus.leads() {
             return Ok(false);
         }
-        let Some(now_ms) = replica.entry_time().await else { return Ok(false) };
+        let Some(now_ms) = consensus.entry_time().await else { return Ok(false) };
         let mut oldest = Vec::new();
         for node_id in round.catalog.heads.keys() {
-            oldest.extend(replica.state.audit_entry(*node_id, round.catalog.head(*node_id).first)?);
+            oldest.extend(consensus.state.audit_entry(*node_id, round.catalog.head(*node_id).first)?);
         }
         oldest.retain(|entry| entry.dated_ms < now_ms.saturating_sub(self.retention_ms));
         if oldest.is_empty() {
             return Ok(false);
         }
-        let period = retention::agreed_period(replica, self.retention_ms, |it| {
+        let period = retention::agreed_period(consensus, self.retention_ms, |it| {
             it.audit_days.saturating_mul(86_400_000)
         });
         let Some(dated_before_ms) = period.await.map(|period| now_ms.saturating_sub(period)) else {
@@ -142,7 +143,7 @@ impl Task {
         for entry in oldest.iter().filter(|entry| entry.dated_ms < dated_before_ms) {
             let op = Op::ExpireAuditSegments(ExpireAuditSegments { node_id: entry.node_id, dated_before_ms });
             // After a failure, the next leader or the next round tries again.
-            has_deleted |= replica.propose_background(op).await.is_ok();
+            has_deleted |= consensus.writer.propose_background(op).await.is_ok();
         }
         Ok(has_deleted)
     }

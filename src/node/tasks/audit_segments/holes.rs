@@ -14,8 +14,7 @@ use tokio::time::Instant;
 
 use super::build::{Source, available};
 use super::{RETRY_INTERVAL, Round, Task};
-use crate::raft::error::Error;
-use crate::raft::leader;
+use dancu_consensus::Error;
 
 pub(super) struct Hole {
     pub records: Range<u64>,
@@ -33,7 +32,7 @@ impl Task {
         node_id: u64,
         log: &Segments,
     ) -> Result<Option<Hole>, Error> {
-        let (replica, head) = (round.replica, round.catalog.head(node_id));
+        let (trail, head) = (round.trail, round.catalog.head(node_id));
         if node_id == WRITE_LOG {
             return Ok(None);
         }
@@ -50,7 +49,7 @@ impl Task {
             oldest.map_or(head.end, |oldest| oldest.start)
         };
         let first = available(&sources).next_absent(start(&extents));
-        let signed = replica.state.audit_checkpoint(node_id)?.map_or(0, |it| it.size);
+        let signed = trail.consensus.state.audit_checkpoint(node_id)?.map_or(0, |it| it.size);
         if first >= extents.iter().map(|(_, size)| *size).fold(signed, u64::max) {
             self.stalled.remove(&node_id);
             return Ok(None);
@@ -64,7 +63,7 @@ impl Task {
             return Ok(None);
         }
         if let Some(writer) = round.non_voter(node_id) {
-            let Some(listing) = replica.transfers.list(replica, &writer).await else { return Ok(None) };
+            let Some(listing) = trail.transfers.list(trail, &writer).await else { return Ok(None) };
             sources.push((Source::Peer(writer), listing.held(node_id)));
             extents.push(listing.log(node_id).map_or((0, 0), |it| (it.first, it.size)));
         }
@@ -76,7 +75,7 @@ impl Task {
         let best = ends.min_by_key(|(next, size, _)| (next.unwrap_or(u64::MAX), std::cmp::Reverse(*size)));
         let Some((next, size, source)) = best else { return Ok(None) };
         let (start, end) = (start(&extents), next.unwrap_or(size));
-        let is_signed = end <= signed || !leader::is_member(&replica.raft, node_id);
+        let is_signed = end <= signed || !trail.consensus.is_member(node_id);
         let hole = Hole { records: first..end, is_next: first == start, source };
         Ok((start <= first && first < end && is_signed).then_some(hole))
     }
@@ -89,8 +88,8 @@ impl Task {
         Hole { records, source, .. }: Hole,
         now_ms: u64,
     ) -> Result<SealAuditSegment, Error> {
-        let state = &round.replica.state;
-        let next = self.read(round.replica, &source, node_id, records.end).await?;
+        let state = &round.trail.consensus.state;
+        let next = self.read(&round.trail.consensus, &source, node_id, records.end).await?;
         let key = state.audit_checkpoint(node_id)?.unwrap_or_default().public_key;
         let previous = state.audit_entry(node_id, records.start.saturating_sub(1))?;
         let period = previous.map_or(0, |it| it.from_ms.min(it.dated_ms))..now_ms;

@@ -37,11 +37,11 @@ use dancu_store::storage::ranges::Ranges;
 use tokio::time::Instant;
 
 use self::scrub::Scrub;
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::replica::{Replica, upgrade_after};
 use crate::tasks::audit_listing::{Catalog, Listing};
 use crate::tasks::audit_sync::is_central;
+use crate::tasks::audit_trail::AuditTrail;
+use dancu_consensus::Error;
+use dancu_consensus::upgrade_after;
 
 /// The pause after a round that had nothing to do.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -49,9 +49,9 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// The pause before a step that has failed is tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Starts the loop. It ends with the replica.
-pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
-    let Some(audit) = replica.audit.clone() else { return };
+/// Starts the loop. It ends with its owner.
+pub fn start(trail: &Arc<AuditTrail>, config: &NodeConfig) {
+    let Some(audit) = trail.audit.clone() else { return };
     let task = Task {
         audit,
         retention_ms: config.audit.retention_days * 86_400_000,
@@ -61,7 +61,7 @@ pub fn start(replica: &Arc<Replica>, config: &NodeConfig) {
         scrub: Scrub::new(config.storage.scrub_mb_per_second),
         last_error: String::new(),
     };
-    tokio::spawn(replica.stopping.clone().run_until_cancelled_owned(task.run(Arc::downgrade(replica))));
+    tokio::spawn(trail.consensus.stopping.clone().run_until_cancelled_owned(task.run(Arc::downgrade(trail))));
 }
 
 struct Task {
@@ -80,7 +80,7 @@ struct Task {
 
 /// What one round knows.
 struct Round<'a> {
-    replica: &'a Replica,
+    trail: &'a AuditTrail,
     catalog: Catalog,
     /// The other voters, each with its logs if it has listed them recently.
     voters: Vec<(Member, Option<Arc<Listing>>)>,
@@ -95,35 +95,33 @@ impl Round<'_> {
 
     /// Another member, unless it votes.
     fn non_voter(&self, node_id: u64) -> Option<Member> {
-        leader::others(&self.replica.raft)
-            .find(|(it, votes)| it.node_id == node_id && !votes)
-            .map(|(it, _)| it)
+        self.trail.consensus.others().find(|(it, votes)| it.node_id == node_id && !votes).map(|(it, _)| it)
     }
 
     /// The node that wrote a log, with the records that it can send, if it is a member that does not vote and responds.
     async fn writer(&self, node_id: u64) -> Option<(Member, Ranges)> {
         let writer = self.non_voter(node_id)?;
-        let held = self.replica.transfers.list(self.replica, &writer).await?.held(node_id);
+        let held = self.trail.transfers.list(self.trail, &writer).await?.held(node_id);
         Some((writer, held))
     }
 }
 
 impl Task {
-    async fn run(mut self, replica: Weak<Replica>) {
+    async fn run(mut self, trail: Weak<AuditTrail>) {
         let mut pause = INTERVAL;
-        while let Some(replica) = upgrade_after(&replica, pause).await {
+        while let Some(trail) = upgrade_after(&trail, pause).await {
             pause = INTERVAL;
-            if replica.in_service().is_err() {
+            if trail.consensus.in_service().is_err() {
                 continue;
             }
             let mut errors = Vec::new();
-            match self.round(&replica, &mut errors).await {
+            match self.round(&trail, &mut errors).await {
                 Ok(true) => pause = Duration::ZERO,
                 Ok(false) => {}
                 Err(error) => errors.push(error),
             }
             let error = errors.first().map(ToString::to_string).unwrap_or_default();
-            if !error.is_empty() && error != self.last_error && !replica.stopping.is_cancelled() {
+            if !error.is_empty() && error != self.last_error && !trail.consensus.stopping.is_cancelled() {
                 tracing::warn!(
                     error,
                     "maintaining the segments of the audit trail failed; it will be retried"
@@ -146,13 +144,13 @@ impl Task {
     }
 
     /// Does one step for each log. Returns true if there may be more to do at once.
-    async fn round(&mut self, replica: &Replica, errors: &mut Vec<Error>) -> Result<bool, Error> {
-        let voters = leader::others(&replica.raft).filter(|(_, votes)| *votes);
+    async fn round(&mut self, trail: &AuditTrail, errors: &mut Vec<Error>) -> Result<bool, Error> {
+        let voters = trail.consensus.others().filter(|(_, votes)| *votes);
         let voters =
-            voters.map(|(voter, _)| (voter.clone(), replica.transfers.listing(voter.node_id))).collect();
-        let round = Round { replica, catalog: Catalog::of(replica)?, voters };
-        let mut logs = BTreeSet::from([replica.identity.node_id]);
-        if is_central(replica) {
+            voters.map(|(voter, _)| (voter.clone(), trail.transfers.listing(voter.node_id))).collect();
+        let round = Round { trail, catalog: Catalog::of(&trail.consensus)?, voters };
+        let mut logs = BTreeSet::from([trail.consensus.identity.node_id]);
+        if is_central(&trail.consensus) {
             logs.extend(self.step(|audit| Ok(audit.archive().nodes()?)).await?);
             logs.extend(round.catalog.heads.keys());
         }
@@ -165,8 +163,8 @@ impl Task {
                 Err(error) => errors.push(error),
             }
         }
-        self.scrub_some(replica, &logs).await?;
-        if is_central(replica) {
+        self.scrub_some(&trail.consensus, &logs).await?;
+        if is_central(&trail.consensus) {
             let catalog = round.catalog.clone();
             self.step(move |audit| Ok(audit.archive().index()?.expire(|log| catalog.head(log).expired)?))
                 .await?;
@@ -175,12 +173,12 @@ impl Task {
     }
 
     async fn maintain(&mut self, round: &Round<'_>, node_id: u64) -> Result<bool, Error> {
-        let (replica, head) = (round.replica, round.catalog.head(node_id));
-        let is_own = node_id == replica.identity.node_id;
+        let (trail, head) = (round.trail, round.catalog.head(node_id));
+        let is_own = node_id == trail.consensus.identity.node_id;
         if !is_own {
             self.repair_tail(round, node_id).await?;
         }
-        if replica.state.level() < VERSION_6 {
+        if trail.consensus.state.level() < VERSION_6 {
             return Ok(false);
         }
         let open = move |audit: &Audit| {
@@ -194,27 +192,27 @@ impl Task {
         let (head, expired) = (round.catalog.head(node_id), self.expired(round, node_id, &log)?);
         self.step(move |audit| audit.tidy(node_id, &head, expired)).await?;
         // Sealing waits for the building, so that the catalog does not run ahead during a migration.
-        Ok(built? || (is_central(replica) && self.propose(round, node_id).await?))
+        Ok(built? || (is_central(&trail.consensus) && self.propose(round, node_id).await?))
     }
 
     /// True if a segment is older than this node's own retention period.
-    fn is_due(&self, replica: &Replica, entry: &AuditCatalogEntry) -> bool {
+    fn is_due(&self, trail: &AuditTrail, entry: &AuditCatalogEntry) -> bool {
         self.retention_ms > 0
-            && entry.dated_ms < replica.state.applied().time_ms.saturating_sub(self.retention_ms)
+            && entry.dated_ms < trail.consensus.state.applied().time_ms.saturating_sub(self.retention_ms)
     }
 
     /// The position before which this node deletes a log's records. A node that does not vote applies its own retention period too, to
     /// one segment at a time, once every voter has fetched it.
     fn expired(&self, round: &Round<'_>, node_id: u64, log: &Segments) -> Result<u64, Error> {
-        let (replica, expired) = (round.replica, round.catalog.head(node_id).expired);
-        if self.retention_ms == 0 || node_id == WRITE_LOG || is_central(replica) {
+        let (trail, expired) = (round.trail, round.catalog.head(node_id).expired);
+        if self.retention_ms == 0 || node_id == WRITE_LOG || is_central(&trail.consensus) {
             return Ok(expired);
         }
         let voters: Vec<u64> = round.voters.iter().map(|(voter, _)| voter.node_id).collect();
         let mut from = log.first();
         // A file of the tail may reach into the next segment.
-        for entry in replica.state.audit_entries(node_id, from, 2)? {
-            if self.is_due(replica, &entry) && entry.end <= self.audit.fetched_by_all(&voters) {
+        for entry in trail.consensus.state.audit_entries(node_id, from, 2)? {
+            if self.is_due(trail, &entry) && entry.end <= self.audit.fetched_by_all(&voters) {
                 from = entry.end;
             }
         }

@@ -11,9 +11,8 @@ use rand::RngExt as _;
 use tokio::time::Instant;
 
 use super::Task;
-use crate::raft::error::Error;
-use crate::raft::replica::Replica;
-use crate::raft::timers;
+use dancu_consensus::Consensus;
+use dancu_consensus::Error;
 
 /// The shortest time from the start of a pass to that of the next one.
 const INTERVAL: Duration = Duration::from_mins(1);
@@ -51,7 +50,11 @@ impl Scrub {
 
 impl Task {
     /// Reads as many files as the rate allows since the last call.
-    pub(super) async fn scrub_some(&mut self, replica: &Replica, logs: &BTreeSet<u64>) -> Result<(), Error> {
+    pub(super) async fn scrub_some(
+        &mut self,
+        consensus: &Consensus,
+        logs: &BTreeSet<u64>,
+    ) -> Result<(), Error> {
         let now = Instant::now();
         if now >= self.scrub.next_keys {
             self.scrub.next_keys = now + KEY_INTERVAL;
@@ -64,7 +67,7 @@ impl Task {
         if self.scrub.files.is_empty() && now >= self.scrub.next_pass {
             let logs = logs.clone();
             let [mut sealed, tails] = self.step(move |audit| Ok(list(audit, &logs))).await?;
-            let first = timers::random().random_range(0..=sealed.len());
+            let first = dancu_consensus::random().random_range(0..=sealed.len());
             sealed.rotate_left(first);
             sealed.extend(tails);
             (self.scrub.files, self.scrub.next_pass) = (sealed, now + INTERVAL);
@@ -74,7 +77,7 @@ impl Task {
             && let Some((node_id, file)) = self.scrub.files.pop()
         {
             let entry = match &file {
-                File::Sealed(records) => replica.state.audit_entry(node_id, records.end - 1)?,
+                File::Sealed(records) => consensus.state.audit_entry(node_id, records.end - 1)?,
                 File::Tail(_) => None,
             };
             let check = move |audit: &Audit| {

@@ -16,11 +16,9 @@ use dancu_store::storage::ranges::Ranges;
 use prost::Message;
 
 use super::catalog;
-use crate::raft::error::Error;
-use crate::raft::leader;
-use crate::raft::node::Node;
-use crate::raft::replica::Replica;
 use crate::tasks::audit_listing::Catalog;
+use crate::tasks::audit_trail::AuditTrail;
+use dancu_consensus::Error;
 
 /// The segment that an operator is sending.
 pub type Supplied = tokio::sync::Mutex<Option<Builder>>;
@@ -33,23 +31,22 @@ struct Lacking {
     unsealed: Option<AuditCatalogEntry>,
 }
 
-async fn lacking(replica: &Replica, audit: &Arc<Audit>) -> Result<Vec<Lacking>, Error> {
-    let catalog = Catalog::of(replica)?;
+async fn lacking(trail: &AuditTrail, audit: &Arc<Audit>) -> Result<Vec<Lacking>, Error> {
+    let catalog = Catalog::of(&trail.consensus)?;
     let logs: BTreeSet<u64> =
-        (1..replica.state.applied().next_node_id).chain(catalog.heads.keys().copied()).collect();
+        (1..trail.consensus.state.applied().next_node_id).chain(catalog.heads.keys().copied()).collect();
     let mut all = Vec::new();
     for node_id in logs.into_iter().filter(|node_id| *node_id != WRITE_LOG) {
         let (audit, head) = (audit.clone(), catalog.head(node_id));
         let log = audit::blocking(move || audit.segments_of(node_id).ok().flatten()).await?;
         let held = log.as_ref().map(|log| log.held().with(&log.sealed().held())).unwrap_or_default();
         // This node's copy may end before a hole in another one.
-        let listings =
-            leader::others(&replica.raft).filter_map(|(it, _)| replica.transfers.listing(it.node_id));
+        let listings = trail.consensus.others().filter_map(|(it, _)| trail.transfers.listing(it.node_id));
         let own = log.as_ref().map(|log| catalog.missing(node_id, log)).unwrap_or_default();
         let holes = listings.fold(own, |all, listing| all.with(&listing.missing(node_id)));
         let holes = holes.without(&held).without(&(0..head.end).into());
         let signed =
-            replica.state.audit_checkpoint(node_id)?.filter(|_| !leader::is_member(&replica.raft, node_id));
+            trail.consensus.state.audit_checkpoint(node_id)?.filter(|_| !trail.consensus.is_member(node_id));
         // Without a catalog, it is unknown where the log starts.
         let first =
             if catalog.knows_start(node_id) { head.end } else { held.next(0).map_or(0, |held| held.start) };
@@ -70,7 +67,7 @@ async fn lacking(replica: &Replica, audit: &Arc<Audit>) -> Result<Vec<Lacking>, 
 
 /// The first segment with missing records at or after a position.
 fn next_entry(
-    replica: &Replica,
+    trail: &AuditTrail,
     lacking: &[Lacking],
     (node_id, position): (u64, u64),
 ) -> Result<Option<AuditCatalogEntry>, Error> {
@@ -78,7 +75,7 @@ fn next_entry(
         let mut from = if log.node_id == node_id { position } else { 0 };
         while let Some(missing) = log.records.next(from) {
             let unsealed = || log.unsealed.clone().filter(|it| it.first <= missing.start);
-            let entry = replica.state.audit_entry(log.node_id, missing.start)?.or_else(unsealed);
+            let entry = trail.consensus.state.audit_entry(log.node_id, missing.start)?.or_else(unsealed);
             match entry.filter(|entry| missing.start < entry.end) {
                 Some(entry) if entry.first < missing.end => return Ok(Some(entry)),
                 // The catalog does not have these records yet.
@@ -98,17 +95,21 @@ fn add(audit: &Audit, mut builder: Builder, excerpt: &[u8]) -> Result<Option<Bui
 }
 
 /// Makes the signed beginning of an incomplete segment an entry of its own. Returns its position.
-async fn split(replica: &Replica, builder: &Builder) -> Result<Option<u64>, Error> {
+async fn split(trail: &AuditTrail, builder: &Builder) -> Result<Option<u64>, Error> {
     let Some(part) = builder.signed_part() else { return Ok(None) };
     let (node_id, first, end) = (part.node_id, part.first, part.end);
-    let after = replica.state.audit_head(node_id)?.end;
+    let after = trail.consensus.state.audit_head(node_id)?.end;
     if end < after {
-        catalog::submit(replica, SealAuditSegment { entry: Some(part), after, ..Default::default() }).await;
+        catalog::submit(
+            &trail.consensus,
+            SealAuditSegment { entry: Some(part), after, ..Default::default() },
+        )
+        .await;
     }
-    Ok(replica.state.audit_entry(node_id, first)?.filter(|it| it.end == end).map(|it| it.first))
+    Ok(trail.consensus.state.audit_entry(node_id, first)?.filter(|it| it.end == end).map(|it| it.first))
 }
 
-impl Node {
+impl AuditTrail {
     /// Handles `ClusterAdmin.SupplyAuditRecords`.
     ///
     /// # Errors
@@ -117,22 +118,22 @@ impl Node {
         &self,
         SupplyAuditRecordsRequest { node_id, mut position, excerpt }: SupplyAuditRecordsRequest,
     ) -> Result<SupplyAuditRecordsResponse, Error> {
-        let (replica, audit) = self.central_audit()?;
-        let (mut supplied, mut rejected) = (replica.supplied.lock().await, String::new());
+        let audit = self.central_audit()?;
+        let (mut supplied, mut rejected) = (self.supplied.lock().await, String::new());
         let is_skipped = |it: &&Builder| (it.entry().node_id, it.entry().end) == (node_id, position);
         if let Some(skipped) = supplied.as_ref().filter(is_skipped).filter(|_| excerpt.is_empty()) {
-            position = split(replica, skipped).await?.unwrap_or(position);
+            position = split(self, skipped).await?.unwrap_or(position);
         }
         let mut builder = supplied
             .take()
             .filter(|it| (it.entry().node_id, it.next()) == (node_id, position) && !excerpt.is_empty());
-        let mut missing = lacking(replica, audit).await?;
-        let mut entry = next_entry(replica, &missing, (node_id, position))?;
+        let mut missing = lacking(self, audit).await?;
+        let mut entry = next_entry(self, &missing, (node_id, position))?;
         if let Some(begun) =
             entry.clone().filter(|it| (it.node_id, it.first) == (node_id, position) && !excerpt.is_empty())
         {
-            let (audit, head) = (audit.clone(), replica.state.audit_head(node_id)?);
-            let key = replica.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key;
+            let (audit, head) = (audit.clone(), self.consensus.state.audit_head(node_id)?);
+            let key = self.consensus.state.audit_checkpoint(node_id)?.unwrap_or_default().public_key;
             let begin = move || {
                 if node_id != audit.owner().node_id {
                     audit.open_copy(node_id, &head)?;
@@ -149,8 +150,8 @@ impl Node {
                 Err(error) => return Err(error.into()),
             }
             if supplied.is_none() {
-                missing = lacking(replica, audit).await?;
-                entry = next_entry(replica, &missing, (node_id, first))?;
+                missing = lacking(self, audit).await?;
+                entry = next_entry(self, &missing, (node_id, first))?;
             }
         }
         let entry = supplied.as_ref().map(|builder| builder.entry().clone()).or(entry).unwrap_or_default();

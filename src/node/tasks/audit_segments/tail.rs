@@ -6,7 +6,7 @@ use dancu_store::audit::Audit;
 use dancu_store::storage::ranges::Ranges;
 
 use super::{Round, Task};
-use crate::raft::error::Error;
+use dancu_consensus::Error;
 
 impl Task {
     pub(super) async fn repair_tail(&mut self, round: &Round<'_>, node_id: u64) -> Result<(), Error> {

@@ -8,7 +8,7 @@ use dancu_runtime::config::Role;
 use tokio::net::TcpListener;
 
 use super::*;
-use crate::raft::Node;
+use crate::testing::cluster::Node;
 use crate::testing::cluster::{Cluster, deadline, eventually};
 
 /// The id of the province, which is the second node.
@@ -118,9 +118,9 @@ async fn replacement_of_the_last_holder_keeps_the_log_of_an_absent_member() {
 async fn node_serves_again_after_an_abandoned_removal() {
     let cluster = with_province().await;
     let (province, replica) = (&cluster.nodes[1], cluster.nodes[1].replica().unwrap());
-    stop_serving(replica).await.unwrap();
+    stop_serving(&replica.trail).await.unwrap();
     assert!(province.serves_stale().unwrap_err().contains("being drained") && serve(province, 1).await == 0);
-    *replica.draining.requested.lock() = Some(Instant::now() - ABANDONED_AFTER);
+    *replica.trail.draining.requested.lock() = Some(Instant::now() - ABANDONED_AFTER);
     cluster.ready().await;
     assert_eq!(serve(province, 1).await, 1);
     cluster.stop().await;

@@ -4,14 +4,15 @@
 //! The check uses the settings as they are on disk now. It runs no key command, which may be slow or billed.
 
 use std::path::Path;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use dancu_runtime::background;
 use dancu_runtime::config::{EncryptionConfig, NodeConfig};
-use dancu_runtime::{background, machine};
 
-use crate::raft::node::Node;
-use crate::raft::replica::{Replica, upgrade_after};
+use super::Progress;
+use dancu_consensus::Consensus;
+use dancu_consensus::upgrade_after;
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::sealing::{Keyring, MasterKey, Masters};
 
@@ -21,51 +22,36 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Reads the configuration of the next start, if it can. Blocks.
 pub type ConfigSource = Arc<dyn Fn() -> Option<NodeConfig> + Send + Sync>;
 
-impl Node {
-    /// Sets how the configuration of the next start is read. Without it, the node assumes that nothing has changed.
-    #[doc(hidden)]
-    pub fn set_config_source(&self, source: ConfigSource) {
-        // Only the first call counts.
-        let _ = self.config_source.set(source);
+/// Starts the periodic check; it ends with its owner.
+pub fn watch_keys(
+    consensus: &Arc<Consensus>,
+    progress: &Progress,
+    config: &NodeConfig,
+    source: Arc<OnceLock<ConfigSource>>,
+) {
+    if !consensus.state.keyring().seals() {
+        return;
     }
 
-    /// Writes the keyring again if its file is missing or damaged, and logs the outcome.
-    #[doc(hidden)]
-    pub async fn repair_keyring(&self) {
-        let Ok(state) = self.replica().map(|replica| replica.state.clone()) else { return };
-        match machine::blocking(move || (!state.keyring().is_stored()).then(|| state.keyring().store_again()))
-            .await
-        {
-            Ok(Some(Ok(()))) => tracing::warn!("the keyring was written again from memory"),
-            Ok(Some(Err(error))) => tracing::error!(%error, "the keyring cannot be written"),
-            Ok(None) | Err(_) => {}
-        }
-    }
-
-    /// Starts the periodic check; it ends with the replica.
-    pub(crate) fn watch_keys(&self, replica: &Arc<Replica>) {
-        if !replica.state.keyring().seals() {
-            return;
-        }
-        let (source, running) = (self.config_source.clone(), self.config.clone());
-        let check = move |keyring: &Keyring| {
-            let next = source.get().and_then(|load| load());
-            problem(&running.data_dir, keyring, &next.as_ref().unwrap_or(&running).encryption)
-                .unwrap_or_default()
-        };
-        tokio::spawn(
-            replica.stopping.clone().run_until_cancelled_owned(watch(Arc::downgrade(replica), check)),
-        );
-    }
+    let running = config.clone();
+    let check = move |keyring: &Keyring| {
+        let next = source.get().and_then(|load| load());
+        problem(&running.data_dir, keyring, &next.as_ref().unwrap_or(&running).encryption).unwrap_or_default()
+    };
+    let watching = watch(Arc::downgrade(consensus), progress.clone(), check);
+    tokio::spawn(consensus.stopping.clone().run_until_cancelled_owned(watching));
 }
 
 /// Repeats the check, and logs each change of its outcome.
-async fn watch(replica: Weak<Replica>, check: impl Fn(&Keyring) -> String + Clone + Send + 'static) {
-    let parts = |replica: Arc<Replica>| (replica.encryption.0.clone(), replica.state.clone());
-    while let Some((findings, state)) = upgrade_after(&replica, CHECK_INTERVAL).await.map(parts) {
+async fn watch(
+    consensus: Weak<Consensus>,
+    progress: Progress,
+    check: impl Fn(&Keyring) -> String + Clone + Send + 'static,
+) {
+    while let Some(state) = upgrade_after(&consensus, CHECK_INTERVAL).await.map(|it| it.state.clone()) {
         let check = check.clone();
         let Ok(problem) = background::run(move || check(state.keyring())).await else { return };
-        let before = std::mem::replace(&mut findings.lock().key_problem, problem.clone());
+        let before = std::mem::replace(&mut progress.0.lock().key_problem, problem.clone());
         if problem.is_empty() && !before.is_empty() {
             tracing::info!("this node's keys are usable again");
         } else if problem != before {
@@ -113,7 +99,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt as _;
 
     use super::*;
-    use crate::testing::cluster::Cluster;
+    use crate::testing::cluster::{Cluster, Node};
 
     #[test]
     fn key_file_that_would_prevent_a_start_is_reported() {

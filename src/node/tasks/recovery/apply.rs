@@ -41,8 +41,8 @@ use rand::RngExt as _;
 
 use super::numbering::{HighWater, RANDOM_DISTANCE};
 use super::{CHUNK_BYTES, Recovered, damage, decoded, described, last_membership, locked};
-use crate::raft::leader::voters_of;
-use crate::raft::stores;
+use crate::stores;
+use dancu_consensus::voters_of;
 use dancu_store::storage::data_dir::{DataDir, Identity, give_to_owner};
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::lineage;

@@ -14,7 +14,7 @@
 //!
 //! - Uncommitted entries at the end of its log are overwritten, as after any leader change.
 //! - If it has applied an entry that differs from the leader's entry at that index, it stops serving when it receives the
-//!   leader's entry (see `raft::history`).
+//!   leader's entry (see consensus's `engine::history`).
 //! - If its database differs from the leader's, comparing their hashes reveals that before the replica serves a read.
 //!
 //! **Restriction.** A replica that has just joined still has the membership of the old cluster. In that membership, two such
@@ -30,9 +30,9 @@ use dancu_runtime::machine;
 use dancu_runtime::tls::{Principal, Tls, TlsError};
 
 use super::{Survivor, locked, survivor};
-use crate::raft::history::contradicts;
-use crate::raft::peer::channel::{Me, To};
-use crate::raft::peer::client::adopt;
+use dancu_consensus::contradicts;
+use dancu_consensus::peers::channel::{Me, To};
+use dancu_consensus::peers::client::adopt;
 use dancu_store::storage::data_dir::Identity;
 use dancu_store::storage::error::StorageError;
 use dancu_store::storage::lineage;

@@ -29,7 +29,7 @@
 //! - After a slow write, batches are written on a blocking thread until a write is fast again.
 //! - A worker never waits for a lock that is held during disk I/O, and all other audit I/O runs on a bounded number of blocking
 //!   threads (`audit::blocking`).
-//! - If the blocked worker was polling the sockets and timers, `raft::stall::wake_workers` makes another worker take over.
+//! - If the blocked worker was polling the sockets and timers, `wake_workers` in `dancu-consensus` makes another worker take over.
 //!
 //! | module | responsibility |
 //! |---|---|

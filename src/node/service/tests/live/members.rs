@@ -25,9 +25,9 @@ use tonic::{Code, Status};
 use tonic_health::pb::health_check_response::ServingStatus;
 
 use super::{Server, eventually, key};
-use crate::raft::peer::auth;
 use crate::raft::{Error, Node, ReadMode};
 use crate::testing::cluster::Cluster;
+use dancu_consensus::peers::auth;
 
 /// Starts another node beside a server. It waits for a cluster.
 async fn waiting(server: &mut Server, name: &str, role: Role) -> Arc<Node> {
@@ -71,7 +71,7 @@ async fn unfinished_change_of_voters_is_completed() {
     // The request is cancelled while its first entry waits for the new voter.
     cluster.nodes[second].stop().await;
     let leader = cluster.nodes[0].clone();
-    let change = async || leader.replica().unwrap().change([1, 2].into(), true).await.is_ok();
+    let change = async || leader.replica().unwrap().membership.change([1, 2].into(), true).await.is_ok();
     tokio::select! {
         done = change() => panic!("a voter that does not run has agreed: {done}"),
         () = eventually(|| async { leader.status().voter_change.is_some() }) => {}

@@ -5,9 +5,9 @@
 use dancu_proto::store::LogId;
 use proptest::prelude::*;
 
-use crate::raft::history::contradicts;
 use crate::tasks::recovery::joining::is_part_of;
 use crate::tasks::recovery::plan::{Fate, Found, KnownMember, Place, plan};
+use dancu_consensus::contradicts;
 
 /// Nodes 1 to 3 vote, the others do not.
 const VOTERS: usize = 3;

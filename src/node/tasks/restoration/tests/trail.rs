@@ -11,7 +11,7 @@ use dancu_testkit::waiting;
 use tokio::time::Instant;
 
 use super::*;
-use crate::raft::Node;
+use crate::testing::cluster::Node;
 use crate::testing::cluster::{Cluster, TIMEOUT};
 use dancu_store::audit::{self, Audit};
 use dancu_store::backup::trail::TrailArchiver;
