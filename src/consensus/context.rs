@@ -1,5 +1,5 @@
-//! What a member of a cluster has and knows: its stores, its connections, and its view of the cluster. The handles
-//! for reading, writing and changing members all build on it. Nothing here changes the cluster.
+//! A member's stores, its connections, and its view of the cluster. The handles for reading,
+//! writing and changing members all build on it. Nothing here changes the cluster.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -41,14 +41,15 @@ pub struct Context {
     pub log: LogStore,
     /// The state machine.
     pub state: StateStore,
-    /// The client for calls to other nodes. It also collects the clocks, round-trip times and versions from their
-    /// responses.
+    /// The client for calls to other nodes. It also collects the clocks, round-trip times and
+    /// versions from their responses.
     pub calls: Arc<PeerCalls>,
     /// The incarnations of this node and its peers.
     pub incarnations: Arc<PeerIncarnations>,
     /// Declared when this node must stop serving.
     pub fault: Fault,
-    /// Canceled before Raft stops, so that callers stop waiting, because openraft reports abandoned calls as errors.
+    /// Canceled before Raft stops, so that callers stop waiting, because openraft reports abandoned
+    /// calls as errors.
     pub stopping: CancellationToken,
     pub metrics: Arc<Metrics>,
     pub(crate) raft: Raft,
@@ -112,7 +113,8 @@ impl Context {
         leader::is_voter(&self.raft, id)
     }
 
-    /// True if `has` holds for a majority of the voters, and in a joint configuration for a majority of each set.
+    /// True if `has` holds for a majority of the voters, and in a joint configuration for a
+    /// majority of each set.
     pub fn is_majority(&self, has: impl Fn(&u64) -> bool) -> bool {
         leader::is_majority(&self.raft, has)
     }
@@ -122,7 +124,8 @@ impl Context {
         leader::membership_id(&self.raft)
     }
 
-    /// False while this node knows only the members of the cluster that was recovered or restored into its own.
+    /// False while this node knows only the members of the cluster that was recovered or restored
+    /// into its own.
     pub fn has_begun(&self) -> bool {
         self.history.has_begun()
     }
@@ -149,43 +152,46 @@ impl Context {
         Ok(found)
     }
 
-    /// The ids of the present and former nodes that an operator means by a name or an id.
-    pub fn resolve_nodes(&self, typed: &str) -> Result<Vec<u64>, Error> {
-        Ok(match typed.parse() {
+    /// The ids of the present and former nodes that match a name or an id given by an operator.
+    pub fn resolve_nodes(&self, name_or_id: &str) -> Result<Vec<u64>, Error> {
+        Ok(match name_or_id.parse() {
             Ok(id) if self.state.node(id)?.is_some() => vec![id],
-            _ => self.nodes_named(typed)?.into_iter().map(|(id, _)| id).collect(),
+            _ => self.nodes_named(name_or_id)?.into_iter().map(|(id, _)| id).collect(),
         })
     }
 
-    /// The time by the voters' clocks; `None` until those of a quorum are known.
+    /// The time according to the voters' clocks; `None` until the clocks of a quorum are known.
     pub fn agreed_time(&self) -> Option<u64> {
         self.calls.clocks.agreed(&self.raft)
     }
 
-    /// The timestamp for an entry proposed now; `None` if this node cannot act as the leader at the moment.
+    /// The timestamp for an entry proposed now; `None` if this node cannot act as the leader at the
+    /// moment.
     pub async fn entry_time(&self) -> Option<u64> {
         if defect::has(Defect::AwaitedProvince) {
-            for (learner, _) in self.others().filter(|(_, votes)| !votes) {
+            for (learner, _) in self.others().filter(|(_, is_voter)| !is_voter) {
                 drop(timeout(ROUND_TIMEOUT, self.calls.confirm(&learner, ConfirmRequest::default())).await);
             }
         }
+
         if let Some(agreed) = self.agreed_time() {
             return Some(agreed);
         }
+
         // A new leader may not have received the voters' clocks yet.
-        let voters = self.others().filter(|(_, votes)| *votes);
-        let mut asking: FuturesUnordered<_> = voters
+        let voters = self.others().filter(|(_, is_voter)| *is_voter);
+        let mut requests: FuturesUnordered<_> = voters
             .map(|(voter, _)| async move { self.calls.confirm(&voter, ConfirmRequest::default()).await })
             .collect();
-        let heard = async {
-            while asking.next().await.is_some() {
+        let first_agreed = async {
+            while requests.next().await.is_some() {
                 if let Some(agreed) = self.agreed_time() {
                     return Some(agreed);
                 }
             }
             None
         };
-        timeout(ROUND_TIMEOUT, heard).await.ok().flatten()
+        timeout(ROUND_TIMEOUT, first_agreed).await.ok().flatten()
     }
 }
 
@@ -209,7 +215,8 @@ impl Context {
         self.state.watch().borrow().index
     }
 
-    /// The last entry after which this node's state may have diverged. Only a comparison at or after this entry counts.
+    /// The last entry after which this node's state may have diverged. Only a comparison at or
+    /// after this entry counts.
     pub(crate) fn unproven(&self) -> Option<u64> {
         self.state.watch().borrow().unproven
     }
@@ -224,8 +231,8 @@ impl Context {
         self.agreement.has_quorum_match(index)
     }
 
-    /// Flushes the state's memtables to disk, so that a subsequent snapshot blocks `apply` only briefly. A disk failure is only
-    /// logged here, because that snapshot will report it too.
+    /// Flushes the state's memtables to disk, so that a subsequent snapshot blocks `apply` only
+    /// briefly. A disk failure is only logged here, because that snapshot will report it too.
     pub(crate) async fn flush(&self) {
         let state = self.state.clone();
         if let Ok(Err(error)) = machine::blocking(move || state.flush()).await {
@@ -243,25 +250,28 @@ impl Context {
     pub async fn take_snapshot(&self, deadline: Instant) -> Result<u64, Error> {
         let wanted = self.state.applied().log_id.map_or(0, |log_id| log_id.index);
         self.flush().await;
+
         loop {
-            // Requested repeatedly, because Raft ignores a request while an earlier snapshot is being built.
+            // Requested repeatedly, because Raft ignores a request while an earlier snapshot is
+            // being built.
             self.raft.trigger().snapshot().await.map_err(|fatal| Error::Fault(fatal.to_string()))?;
-            let left = deadline.saturating_duration_since(Instant::now());
-            let wait = self.raft.wait(Some(left.min(SNAPSHOT_RETRY)));
+            let remaining = deadline.saturating_duration_since(Instant::now());
+            let wait = self.raft.wait(Some(remaining.min(SNAPSHOT_RETRY)));
             let built = wait.metrics(
                 |metrics| metrics.snapshot.is_some_and(|log_id| log_id.index >= wanted),
                 "a snapshot of everything applied",
             );
             match built.await {
                 Ok(metrics) => return Ok(metrics.snapshot.map_or(0, |log_id| log_id.index)),
-                Err(_) if left > SNAPSHOT_RETRY => {}
+                Err(_) if remaining > SNAPSHOT_RETRY => {}
                 Err(_) => return Err(Error::Deadline("the snapshot is still being built".to_owned())),
             }
         }
     }
 }
 
-/// Sleeps, and then returns a task's owner. `None` means that the owner has been dropped and the task should end.
+/// Sleeps, and then returns a task's owner. `None` means that the owner has been dropped and the
+/// task should end.
 pub async fn upgrade_after<T>(owner: &Weak<T>, pause: Duration) -> Option<Arc<T>> {
     tokio::time::sleep(pause).await;
     owner.upgrade()

@@ -17,7 +17,8 @@ use dancu_store::storage::error::StorageError;
 /// The retry delay for a node that has no leader or is starting: about the duration of an election.
 pub const RETRY_SOON: Duration = Duration::from_millis(200);
 
-/// Errors returned by this module. Each message says what happened, what it means for the request, and what to do.
+/// Errors returned by this crate. Each message says what happened, what it means for the request,
+/// and what to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Error {
     /// The node is starting, waiting for a cluster, or stopping.
@@ -28,7 +29,8 @@ pub enum Error {
     Deadline(String),
     /// This node's copy is too old for a bounded-stale read.
     StalenessExceeded {
-        /// The age of the copy in milliseconds; `u32::MAX` if this node has not completed a ReadIndex round yet.
+        /// The age of the copy in milliseconds; `u32::MAX` if this node has not completed a
+        /// ReadIndex round yet.
         bound_ms: u32,
     },
     /// The requested revision or point in time is in the future.
@@ -73,7 +75,8 @@ impl fmt::Display for Error {
 impl std::error::Error for Error {}
 
 impl Error {
-    /// The error as a localizable message, without the field of an invalid argument. Explanations for operators stay English.
+    /// The error as a localizable message, without the field of an invalid argument. Explanations
+    /// for operators stay English.
     pub fn message(&self) -> Message {
         match self {
             Self::NotReady(detail) => api::NodeNotReady { detail }.into(),
@@ -188,7 +191,8 @@ pub enum ProposeError {
     Overloaded,
     /// Not appended: the leader runs an earlier version, which would drop a part of the command.
     TooNew,
-    /// Not appended: the leader's state may have diverged, and no quorum has resolved that yet. The message says what to do.
+    /// Not appended: the leader's state may have diverged, and no quorum has resolved that yet. The
+    /// message says what to do.
     InDoubt(String),
     /// Not appended: the node that forwarded the command may not do so.
     Denied(String),

@@ -1,7 +1,8 @@
-//! Records a fatal error, such as a failed disk, after which this node serves nothing until it is restarted.
+//! Records a fatal error, such as a failed disk, after which this node serves nothing until it is
+//! restarted.
 //!
-//! Any component of the node can report such an error by calling `Fault::declare`. Only the first error is kept, and all
-//! components can see it.
+//! Any component of the node can report such an error by calling `Fault::declare`. Only the first
+//! error is kept, and all components can see it.
 
 use tokio::sync::watch;
 

@@ -5,8 +5,9 @@ use dancu_store::storage::data_dir::Identity;
 use openraft::{Config, SnapshotPolicy};
 
 pub fn openraft_config(config: &RaftConfig, identity: &Identity) -> Result<Config, openraft::ConfigError> {
-    // `timers` sends heartbeats and starts elections. openraft uses these values only for the leader lease, which is its
-    // `election_timeout_max`, and as the timeouts of votes and heartbeats. Those are set as high as its validation allows.
+    // `health::timers` sends heartbeats and starts elections. openraft uses these values only for
+    // the leader lease, which is its `election_timeout_max`, and as the timeouts of votes and
+    // heartbeats. Those are set as high as its validation allows.
     let lease = config.election_timeout_min_ms;
     Config {
         cluster_name: identity.cluster_id.clone(),
@@ -18,13 +19,14 @@ pub fn openraft_config(config: &RaftConfig, identity: &Identity) -> Result<Confi
         max_payload_entries: 1024,
         max_append_entries: Some(4096),
         replication_lag_threshold: config.keep_entries.max(1000),
-        // `trimming` decides both.
+        // `replication::trimming` decides both.
         snapshot_policy: SnapshotPolicy::Never,
         max_in_snapshot_log_to_keep: u64::MAX,
         api_channel_size: Some(8192),
         backoff: Some("50ms 100ms 200ms ..1s".to_owned()),
         enable_pre_vote: Some(true),
-        // By default a restarted leader would start an election without a pre-vote, and so depose its successor.
+        // By default a restarted leader would start an election without a pre-vote, and so depose
+        // its successor.
         enable_leader_restore: Some(false),
         ..Config::default()
     }

@@ -1,6 +1,8 @@
-//! Conversion between openraft's types and the protobuf types: log ids, votes, memberships, entries.
+//! Conversion between openraft's types and the protobuf types: log ids, votes, memberships,
+//! entries.
 //!
-//! Decoding never panics: any bytes from disk or from a peer yield either a value or a [`Malformed`] error.
+//! Decoding never panics: any bytes from disk or from a peer yield either a value or a
+//! [`Malformed`] error.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,8 +74,11 @@ fn numbered((node_id, member): (&u64, &Member)) -> store::NumberedMember {
 pub fn raft_membership(membership: &store::Membership) -> Result<Membership, Malformed> {
     let voter_sets: Vec<BTreeSet<u64>> =
         membership.voter_sets.iter().map(|set| set.node_ids.iter().copied().collect()).collect();
-    let members: BTreeMap<u64, Member> =
-        membership.members.iter().map(|m| (m.node_id, m.member.clone().unwrap_or_default())).collect();
+    let members: BTreeMap<u64, Member> = membership
+        .members
+        .iter()
+        .map(|entry| (entry.node_id, entry.member.clone().unwrap_or_default()))
+        .collect();
     if voter_sets.is_empty() {
         return Ok(Membership::default());
     }
@@ -103,25 +108,25 @@ pub fn raft_stored_membership(
 
 /// From openraft to protobuf. Shares the payload's bytes without copying.
 pub fn entry(entry: &Entry) -> store::Entry {
-    use store::entry::Payload as Ours;
+    use store::entry::Payload as ProtoPayload;
     let payload = match &entry.payload {
-        EntryPayload::Blank => Ours::Blank(store::Blank {}),
-        EntryPayload::Normal(Proposal::Batch(bytes)) => Ours::Batch(bytes.clone()),
-        EntryPayload::Normal(Proposal::Changes(bytes)) => Ours::Changes(bytes.clone()),
-        EntryPayload::Membership(m) => Ours::Membership(membership(m)),
+        EntryPayload::Blank => ProtoPayload::Blank(store::Blank {}),
+        EntryPayload::Normal(Proposal::Batch(bytes)) => ProtoPayload::Batch(bytes.clone()),
+        EntryPayload::Normal(Proposal::Changes(bytes)) => ProtoPayload::Changes(bytes.clone()),
+        EntryPayload::Membership(members) => ProtoPayload::Membership(membership(members)),
     };
     store::Entry { log_id: Some(log_id(&entry.log_id)), payload: Some(payload) }
 }
 
 /// From protobuf to openraft.
 pub fn raft_entry(entry: store::Entry) -> Result<Entry, Malformed> {
-    use store::entry::Payload as Ours;
+    use store::entry::Payload as ProtoPayload;
     let log_id = entry.log_id.as_ref().map(raft_log_id).ok_or(Malformed("entry without a log id"))?;
     let payload: Payload = match entry.payload {
-        Some(Ours::Blank(_)) => EntryPayload::Blank,
-        Some(Ours::Batch(bytes)) => EntryPayload::Normal(Proposal::Batch(bytes)),
-        Some(Ours::Changes(bytes)) => EntryPayload::Normal(Proposal::Changes(bytes)),
-        Some(Ours::Membership(m)) => EntryPayload::Membership(raft_membership(&m)?),
+        Some(ProtoPayload::Blank(_)) => EntryPayload::Blank,
+        Some(ProtoPayload::Batch(bytes)) => EntryPayload::Normal(Proposal::Batch(bytes)),
+        Some(ProtoPayload::Changes(bytes)) => EntryPayload::Normal(Proposal::Changes(bytes)),
+        Some(ProtoPayload::Membership(members)) => EntryPayload::Membership(raft_membership(&members)?),
         None => return Err(Malformed("entry without a payload")),
     };
     Ok(Entry { log_id, payload })

@@ -1,5 +1,6 @@
-//! The hooks through which a simulation observes Raft's messages and entries, delays them, and lowers limits. They
-//! are called only in builds with debug assertions, and do nothing outside a simulation.
+//! The hooks through which a simulation observes Raft's messages and entries, delays them, and
+//! lowers limits. They are called only in builds with debug assertions, and do nothing outside a
+//! simulation.
 
 #![cfg_attr(not(debug_assertions), expect(dead_code))]
 
@@ -153,7 +154,8 @@ pub(crate) fn batch_limit() -> usize {
     BATCH_LIMIT.get()
 }
 
-/// Limits `raft.catch_up_mb` of the nodes that start from now on. A whole run logs only a few megabytes.
+/// Limits `raft.catch_up_mb` of the nodes that start from now on. A whole run logs only a few
+/// megabytes.
 pub fn set_log_budget(bytes: u64) {
     LOG_BUDGET.set(bytes);
 }
@@ -162,8 +164,8 @@ pub(crate) fn log_budget() -> u64 {
     LOG_BUDGET.get()
 }
 
-/// Holds up the append requests of a term after Raft has created them, as a full send window does, or releases them. Returns
-/// whether that changed anything.
+/// Holds up the append requests of a term after Raft has created them, as a full send window does,
+/// or releases them. Returns whether that changed anything.
 pub fn hold_requests(term: u64, is_held: bool) -> bool {
     HELD.with(|held| {
         held.send_if_modified(|terms| if is_held { terms.insert(term) } else { terms.remove(&term) })

@@ -40,11 +40,13 @@ pub fn others(raft: &Raft) -> impl Iterator<Item = (Member, bool)> + use<> {
     members(raft).into_iter().filter(move |(member, _)| member.node_id != me)
 }
 
-/// The other members that are not known to have the entry with the newest membership. Empty unless this node leads.
+/// The other members that are not known to have the entry with the newest membership. Empty unless
+/// this node leads.
 pub fn lacking_membership(raft: &Raft) -> Vec<Member> {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
     let newest = metrics.membership_config.log_id().as_ref().map(|id| id.index);
+
     let replication = metrics.replication.iter().flatten();
     let lacking = replication
         .filter(|(id, matched)| *id != raft.node_id() && matched.as_ref().map(|id| id.index) < newest);
@@ -55,7 +57,8 @@ pub fn lacking_membership(raft: &Raft) -> Vec<Member> {
 pub async fn changed(raft: &Raft, pause: Duration) {
     let before = current(raft);
     let mut metrics = raft.server_metrics();
-    let another = async {
+
+    let new_leader = async {
         while metrics.changed().await.is_ok() {
             let leader = metrics.borrow_watched().current_leader;
             if leader.is_some() && leader != before {
@@ -64,7 +67,7 @@ pub async fn changed(raft: &Raft, pause: Duration) {
         }
         std::future::pending::<()>().await;
     };
-    drop(tokio::time::timeout(pause, another).await);
+    drop(tokio::time::timeout(pause, new_leader).await);
 }
 
 /// Returns when this node no longer considers `leader` the leader.
@@ -77,7 +80,8 @@ pub async fn lost(raft: &Raft, leader: u64) {
     }
 }
 
-/// The ids of the voters in a stored membership. In a joint configuration, this is the union of both sets.
+/// The ids of the voters in a stored membership. In a joint configuration, this is the union of
+/// both sets.
 pub fn voters_of(membership: &Membership) -> BTreeSet<u64> {
     membership.voter_sets.iter().flat_map(|set| set.node_ids.iter().copied()).collect()
 }
@@ -102,16 +106,18 @@ pub fn term(raft: &Raft) -> u64 {
     raft.server_metrics().borrow_watched().vote.leader_id.term
 }
 
-/// True if `has` holds for a majority of the voters, and in a joint configuration for a majority of each set.
+/// True if `has` holds for a majority of the voters, and in a joint configuration for a majority of
+/// each set.
 ///
-/// openraft's internal configuration may already be one step ahead of its metrics. That is safe: any two majorities of
-/// consecutive configurations intersect, and a configuration is proposed only after the previous one is committed.
+/// openraft's internal configuration may already be one step ahead of its metrics. That is safe:
+/// any two majorities of consecutive configurations intersect, and a configuration is proposed only
+/// after the previous one is committed.
 pub fn is_majority(raft: &Raft, has: impl Fn(&u64) -> bool) -> bool {
     let metrics = raft.server_metrics();
     let metrics = metrics.borrow_watched();
     let voters = metrics.membership_config.membership().get_joint_config();
-    let of = |set: &BTreeSet<u64>| set.iter().filter(|id| has(id)).count() > set.len() / 2;
-    !voters.is_empty() && voters.iter().all(of)
+    let has_majority = |set: &BTreeSet<u64>| set.iter().filter(|id| has(id)).count() > set.len() / 2;
+    !voters.is_empty() && voters.iter().all(has_majority)
 }
 
 /// True when a node is a member of the cluster.

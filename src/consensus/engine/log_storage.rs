@@ -15,8 +15,9 @@ use crate::engine::hooks;
 use crate::engine::types::{Entry, LogId, TypeConfig, Vote};
 use dancu_store::storage::log::{LogEntry, LogStore};
 
-/// Maximum size of a replication request in bytes. openraft has no such limit, and a heartbeat must not be queued behind more
-/// data than this. A request always carries at least one entry, however large.
+/// Maximum size of a replication request in bytes. openraft has no such limit, and a heartbeat must
+/// not be queued behind more data than this. A request always carries at least one entry, however
+/// large.
 const MAX_REPLICATED_BYTES: usize = 1 << 20;
 
 /// The log store as openraft sees it.
@@ -49,6 +50,7 @@ impl LogStorage {
             Bound::Excluded(index) => *index,
             Bound::Unbounded => next,
         };
+
         let first = self.log.purged().map_or(0, |purged| purged.index + 1);
         (from.max(first), to.min(next))
     }
@@ -95,15 +97,18 @@ impl RaftLogStorage<TypeConfig> for LogStorage {
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), io::Error> {
-        let (committed, last) = (committed.as_ref().map(convert::log_id), self.log.last());
-        // openraft calls this before it applies. It then reads the entries by index, and does not notice if they are missing or
-        // belong to another leader.
+        let committed = committed.as_ref().map(convert::log_id);
+        let last = self.log.last();
+
+        // openraft calls this before it applies. It then reads the entries by index, and does not
+        // notice if they are missing or belong to another leader.
         if let Some(id) = committed
             && last.is_none_or(|last| last.index < id.index || contradicts(&id, &last))
         {
             tracing::error!(committed = ?id, ?last, "the log does not contain an entry that is about to be applied");
             return Err(io::Error::other(CONTRADICTED));
         }
+
         self.log.save_committed(committed);
         Ok(())
     }
@@ -122,6 +127,7 @@ impl RaftLogStorage<TypeConfig> for LogStorage {
             bytes: Bytes::from(convert::entry(&entry).encode_to_vec()),
         });
         let encoded: Vec<_> = encoded.collect();
+
         #[cfg(debug_assertions)]
         hooks::appended(self.log.last(), &encoded);
         self.log.append(encoded, Box::new(move |result| callback.io_completed(result)));
@@ -161,6 +167,7 @@ mod tests {
             LogEntry { id, bytes: entry.encode_to_vec().into() }
         };
         log.append([id(1, 0), id(2, 1), id(2, 2)].map(entry).into(), Box::new(|result| result.unwrap()));
+
         let mut storage = LogStorage::new(log.clone());
         storage.save_committed(Some(convert::raft_log_id(&id(1, 0)))).await.unwrap();
         for missing in [id(1, 4), id(2, 3), id(1, 2), id(3, 1)] {

@@ -1,4 +1,5 @@
-//! Adapts the state store to openraft's state machine trait. An entry is applied only once the local log is durable up to it.
+//! Adapts the state store to openraft's state machine trait. An entry is applied only once the
+//! local log is durable up to it.
 
 use std::io;
 use std::sync::Arc;
@@ -25,8 +26,9 @@ use dancu_store::storage::state::{Frozen, Outcome, Snapshot, StateStore};
 /// Maximum number of entries in one write of the state store.
 const MAX_ENTRIES_PER_WRITE: usize = 256;
 
-/// Entries up to this total size are applied on the current thread, because handing one or two writes to another thread takes as
-/// long as the writes themselves. They go to another thread after all if they need the disk.
+/// Entries up to this total size are applied on the current thread, because handing one or two
+/// writes to another thread takes as long as the writes themselves. They go to another thread after
+/// all if they need the disk.
 pub(crate) const MAX_INLINE_BYTES: usize = 16 << 10;
 
 /// How often a snapshot checks whether a quorum has confirmed its state.
@@ -53,37 +55,40 @@ impl StateMachine {
 
     /// Waits until the log is durable up to `id`.
     ///
-    /// openraft may apply an entry that is durable on a quorum but not on this node's disk. After a crash the state could then be
-    /// ahead of the log, and the node would not start.
+    /// openraft may apply an entry that is durable on a quorum but not on this node's disk. After a
+    /// crash the state could then be ahead of the log, and the node would not start.
     async fn wait_durable(&mut self, id: &store::LogId) -> io::Result<()> {
         let reached = |durable: &Option<store::LogId>| {
-            durable.as_ref().is_some_and(|d| (d.term, d.index) >= (id.term, id.index))
+            durable.as_ref().is_some_and(|last| (last.term, last.index) >= (id.term, id.index))
         };
-        let gone =
+        let stopped =
             || io::Error::other("the log store has stopped: entries above its durable end are not applied");
-        self.durable.wait_for(reached).await.map_err(|_| gone())?;
+        self.durable.wait_for(reached).await.map_err(|_| stopped())?;
         Ok(())
     }
 
-    async fn apply_some(&mut self, some: Vec<EntryResponder<TypeConfig>>) -> io::Result<()> {
-        let Some(last) = some.last().map(|(entry, _)| convert::log_id(&entry.log_id)) else { return Ok(()) };
+    async fn apply_batch(&mut self, batch: Vec<EntryResponder<TypeConfig>>) -> io::Result<()> {
+        let Some(last) = batch.last().map(|(entry, _)| convert::log_id(&entry.log_id)) else { return Ok(()) };
+
         #[cfg(debug_assertions)]
         hooks::delay(hooks::Stage::Apply).await;
         self.wait_durable(&last).await?;
         #[cfg(debug_assertions)]
-        for (entry, _) in &some {
+        for (entry, _) in &batch {
             hooks::record(|| hooks::Event::Applied(convert::log_id(&entry.log_id)));
         }
-        let entries: Vec<store::Entry> = some.iter().map(|(entry, _)| convert::entry(entry)).collect();
-        let small = entries.iter().map(Message::encoded_len).sum::<usize>() <= MAX_INLINE_BYTES;
+
+        let entries: Vec<store::Entry> = batch.iter().map(|(entry, _)| convert::entry(entry)).collect();
+        let is_small = entries.iter().map(Message::encoded_len).sum::<usize>() <= MAX_INLINE_BYTES;
         let state = self.state.clone();
         let _applying = self.metrics.disk.apply.begin();
-        let at_once = if small { state.apply_at_once(&entries)? } else { None };
-        let outcomes = match at_once {
+        let inline_outcomes = if is_small { state.apply_at_once(&entries)? } else { None };
+        let outcomes = match inline_outcomes {
             Some(outcomes) => outcomes,
             None => machine::blocking(move || prefetch_and_apply(&state, &entries)).await??,
         };
-        for ((_, responder), outcome) in some.into_iter().zip(outcomes) {
+
+        for ((_, responder), outcome) in batch.into_iter().zip(outcomes) {
             if let Some(responder) = responder {
                 responder.send(outcome);
             }
@@ -92,7 +97,8 @@ impl StateMachine {
     }
 }
 
-/// Applies entries with many disk reads in flight, as needed when the log is replayed after a restart. Blocks.
+/// Applies entries with many disk reads in flight, as needed when the log is replayed after a
+/// restart. Blocks.
 fn prefetch_and_apply(state: &StateStore, entries: &[store::Entry]) -> Result<Vec<Outcome>, StorageError> {
     for entry in entries {
         if let Some(store::entry::Payload::Changes(changes)) = &entry.payload {
@@ -116,16 +122,18 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     where
         Strm: Stream<Item = Result<EntryResponder<TypeConfig>, io::Error>> + Unpin + OptionalSend,
     {
-        let (mut some, limit) = (Vec::new(), MAX_ENTRIES_PER_WRITE);
+        let mut batch = Vec::new();
+        let limit = MAX_ENTRIES_PER_WRITE;
         #[cfg(debug_assertions)]
         let limit = limit.min(hooks::batch_limit());
+
         while let Some(entry) = entries.next().await {
-            some.push(entry?);
-            if some.len() == limit {
-                self.apply_some(std::mem::take(&mut some)).await?;
+            batch.push(entry?);
+            if batch.len() == limit {
+                self.apply_batch(std::mem::take(&mut batch)).await?;
             }
         }
-        self.apply_some(some).await
+        self.apply_batch(batch).await
     }
 
     async fn try_create_snapshot_builder(&mut self, _force: bool) -> Option<Self::SnapshotBuilder> {
@@ -133,13 +141,16 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_snapshot_builder(&mut self) -> Self::SnapshotBuilder {
-        // The state is frozen here, between two applies. The snapshot is then built while later entries are applied.
+        // The state is frozen here, between two applies. The snapshot is then built while later
+        // entries are applied.
         let state = self.state.clone();
-        let (begun, _freezing) = (Instant::now(), self.metrics.disk.apply.begin());
+        let started = Instant::now();
+        let _freezing = self.metrics.disk.apply.begin();
         let frozen =
             Some(machine::blocking(move || state.freeze()).await.map_err(StorageError::from).flatten());
-        let (agreement, log) = (self.agreement.clone(), self.durable.clone());
-        SnapshotBuilder { frozen, begun, agreement, log, metrics: self.metrics.clone() }
+        let agreement = self.agreement.clone();
+        let log = self.durable.clone();
+        SnapshotBuilder { frozen, started, agreement, log, metrics: self.metrics.clone() }
     }
 
     async fn install_snapshot(&mut self, _meta: &SnapshotMeta, snapshot: Snapshot) -> Result<(), io::Error> {
@@ -152,14 +163,14 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<RaftSnapshot>, io::Error> {
-        self.state.snapshot().map(described).transpose()
+        self.state.snapshot().map(raft_snapshot).transpose()
     }
 }
 
 /// Builds a durable snapshot from a frozen view.
 pub struct SnapshotBuilder {
     frozen: Option<Result<Frozen, StorageError>>,
-    begun: Instant,
+    started: Instant,
     agreement: Agreement,
     /// Closed when the node stops.
     log: watch::Receiver<Option<store::LogId>>,
@@ -167,8 +178,8 @@ pub struct SnapshotBuilder {
 }
 
 impl SnapshotBuilder {
-    /// Waits until a quorum is known to have had this node's state after the entry `index`. Without such a quorum nothing is
-    /// committed either, so the log does not grow during the wait.
+    /// Waits until a quorum is known to have had this node's state after the entry `index`. Without
+    /// such a quorum nothing is committed either, so the log does not grow during the wait.
     async fn wait_for_quorum_match(&self, index: u64) -> io::Result<()> {
         while !self.agreement.has_quorum_match(index) {
             if self.log.has_changed().is_err() {
@@ -189,13 +200,14 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
         if let Some(last) = frozen.index() {
             self.wait_for_quorum_match(last).await?;
         }
+
         let snapshot = background::run(move || frozen.finish()).await??;
-        self.metrics.observe_snapshot_build(self.begun.elapsed());
-        described(snapshot)
+        self.metrics.observe_snapshot_build(self.started.elapsed());
+        raft_snapshot(snapshot)
     }
 }
 
-fn described(snapshot: Snapshot) -> io::Result<RaftSnapshot> {
+fn raft_snapshot(snapshot: Snapshot) -> io::Result<RaftSnapshot> {
     Ok(RaftSnapshot { meta: convert::snapshot_meta(snapshot.manifest())?, snapshot })
 }
 
@@ -221,12 +233,13 @@ mod tests {
         (dir, disk, StateMachine::new(state, durable, agreement, Arc::default()))
     }
 
-    /// Apply waits for a committed entry that is not on this node's disk yet, even if the disk still has an entry of an older
-    /// term at that index.
+    /// Apply waits for a committed entry that is not on this node's disk yet, even if the disk
+    /// still has an entry of an older term at that index.
     #[tokio::test]
     async fn apply_may_start_once_the_log_is_durable() {
         let (_dir, disk, mut machine) = machine();
         let wanted = id(2, 2);
+
         let mut gate = pin!(machine.wait_durable(&wanted));
         for not_yet in [None, Some(id(1, 1)), Some(id(1, 2)), Some(id(1, 3)), Some(id(2, 1))] {
             disk.send_replace(not_yet);
@@ -245,6 +258,7 @@ mod tests {
             payload: Some(store::entry::Payload::Blank(store::Blank {})),
         };
         let entry = convert::raft_entry(blank).expect("well-formed");
+
         {
             let mut applying = pin!(machine.apply(futures::stream::iter([Ok((entry.clone(), None))])));
             assert!(poll!(applying.as_mut()).is_pending());

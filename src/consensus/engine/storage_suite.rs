@@ -21,8 +21,8 @@ use crate::fault::Fault;
 use dancu_store::storage::log::{LogOptions, LogStore};
 use dancu_store::storage::state::{Snapshot, StateOptions, StateStore};
 
-/// The state machine under test. The suite skips indexes, which the store rejects, so this wrapper fills the gaps with blank
-/// entries.
+/// The state machine under test. The suite skips indexes, which the store rejects, so this wrapper
+/// fills the gaps with blank entries.
 struct GapFilling(StateMachine);
 
 impl RaftStateMachine<TypeConfig> for GapFilling {
@@ -80,8 +80,9 @@ impl StoreBuilder<TypeConfig, LogStorage, GapFilling, TempDir> for Builder {
             LogStore::open(dir.path(), &LogOptions::default(), std::sync::Arc::new(())).expect("a new log");
         let state = StateStore::open(dir.path(), &StateOptions::default(), std::sync::Arc::new(()))
             .expect("a new state");
-        // The suite applies entries that it never appended, so every entry counts as durable here. `state_machine` tests the wait
-        // for durability.
+
+        // The suite applies entries that it never appended, so every entry counts as durable here.
+        // `state_machine` tests the wait for durability.
         let (_, durable) =
             watch::channel(Some(LogId { term: u64::MAX, leader_id: u64::MAX, index: u64::MAX }));
         // The suite has no node 0, so no snapshot waits for other voters.

@@ -8,8 +8,8 @@ use dancu_proto::cluster::Member;
 use crate::engine::state_machine::StateMachine;
 use dancu_store::storage::state::Outcome;
 
-/// The payload of a log entry. It is kept as bytes, so that the proposer encodes it once and the log, the network and the state
-/// machine share the buffer.
+/// The payload of a log entry. It is kept as bytes, so that the proposer encodes it once and the
+/// log, the network and the state machine share the buffer.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Proposal {
     /// An encoded `store::Batch`: commands that every node decides.

@@ -1,5 +1,5 @@
-//! Identification of peer calls. The caller puts its cluster id, its node id and the receiver's node id into the gRPC metadata,
-//! and the receiver checks them on every call.
+//! Identification of peer calls. The caller puts its cluster id, its node id and the receiver's
+//! node id into the gRPC metadata, and the receiver checks them on every call.
 
 use std::sync::Arc;
 
@@ -79,6 +79,7 @@ impl Interceptor for Claim {
 pub fn check(metadata: &MetadataMap, me: &Identity) -> Result<u64, Status> {
     let text = |key| metadata.get(key).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let refuse = |what: String| Err(Status::failed_precondition(what));
+
     if text(CLUSTER) != me.cluster_id {
         return refuse(format!(
             "this node belongs to cluster {}, but the call is for another cluster",
@@ -91,6 +92,7 @@ pub fn check(metadata: &MetadataMap, me: &Identity) -> Result<u64, Status> {
     if text(TO).parse() != Ok(me.node_id) {
         return refuse(format!("this is node {}, but the call is for another node", me.node_id));
     }
+
     match text(FROM).parse() {
         Ok(from) if from != 0 && from != me.node_id => Ok(from),
         _ => refuse("the call does not name its sender, or names this node itself".to_owned()),
@@ -111,8 +113,8 @@ pub fn certified_name(extensions: &Extensions) -> Option<&str> {
     }
 }
 
-/// Checks that the connection's certificate belongs to the node that the call claims to come from. Without TLS (`secure` is
-/// false) there is no certificate to check.
+/// Checks that the connection's certificate belongs to the node that the call claims to come from.
+/// Without TLS (`secure` is false) there is no certificate to check.
 ///
 /// # Errors
 /// `PERMISSION_DENIED`, with both names.
@@ -130,9 +132,10 @@ pub fn check_holder(extensions: &Extensions, secure: bool, from: &Member) -> Res
     }
 }
 
-/// Checks a call from a node that this node does not know, such as the leader calling a new node. The certificate must belong to
-/// a node, but not to a provincial member, which has a different id. It may belong to a central member, because that node may
-/// have been replaced under the same name and be the leader now.
+/// Checks a call from a node that this node does not know, such as the leader calling a new node.
+/// The certificate must belong to a node, but not to a provincial member, which has a different id.
+/// It may belong to a central member, because that node may have been replaced under the same name
+/// and be the leader now.
 ///
 /// # Errors
 /// `PERMISSION_DENIED`.
@@ -141,6 +144,7 @@ pub fn check_stranger(extensions: &Extensions, secure: bool, members: &[Member])
     if !secure {
         return Ok(());
     }
+
     let shown = extensions.get::<Shown<TcpConnectInfo>>().map(|shown| &shown.holder);
     let mut provincial = members.iter().filter(|member| member.role() == NodeRole::Provincial);
     let mut is_provincial =
@@ -167,7 +171,8 @@ mod tests {
 
     #[test]
     fn valid_identification_returns_the_sender() {
-        let (one, two) = (identity("c", 1), identity("c", 2));
+        let one = identity("c", 1);
+        let two = identity("c", 2);
         assert_eq!(check(&claimed(&one, 2), &two).expect("accepted"), 1);
     }
 
@@ -200,6 +205,7 @@ mod tests {
         let mut extensions = Extensions::new();
         check_holder(&extensions, false, &member).expect("without TLS there is no certificate to check");
         check_holder(&extensions, true, &member).expect_err("with TLS a certificate is required");
+
         let mut shown = |holder| {
             let connection = TcpConnectInfo { local_addr: None, remote_addr: None };
             extensions.insert(Shown { holder, connection });

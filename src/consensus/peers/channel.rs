@@ -1,5 +1,5 @@
-//! Connections to peers. Each kind of traffic, such as log entries or snapshots, has its own connection. A connection is opened
-//! on demand, and is closed when the peer stops responding.
+//! Connections to peers. Each kind of traffic, such as log entries or snapshots, has its own
+//! connection. A connection is opened on demand, and is closed when the peer stops responding.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,17 +19,19 @@ use dancu_store::storage::data_dir::Identity;
 
 pub type Client = PeerClient<InterceptedService<Route, Claim>>;
 
-/// Maximum size of a message between peers: a replication request is about 1 MiB, a single entry may be larger.
+/// Maximum size of a message between peers: a replication request is about 1 MiB, a single entry
+/// may be larger.
 pub const MAX_MESSAGE_BYTES: usize = 64 << 20;
 
 /// Timeout for establishing a connection, including its TLS handshake.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The interval of keepalive pings on an idle connection, and the timeout for the response. With TCP alone, a paused or
-/// partitioned peer could hold a stream open for many minutes.
+/// The interval of keepalive pings on an idle connection, and the timeout for the response. With
+/// TCP alone, a paused or partitioned peer could hold a stream open for many minutes.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(2);
 
-/// The keepalive timeout for a connection that may fill its link. On a slow link, a ping is queued behind the data.
+/// The keepalive timeout for a connection that may fill its link. On a slow link, a ping is queued
+/// behind the data.
 pub const BULK_KEEP_ALIVE: Duration = Duration::from_secs(20);
 
 /// Bytes of entries in flight on one append stream before HTTP/2 flow control stops the sender.
@@ -86,19 +88,21 @@ impl<'a> To<'a> {
     }
 }
 
-/// Creates a client for a node. The client connects at the first call, reconnects when necessary, and follows the node to a new
-/// address. The connection is closed if a ping gets no response `within` the given time.
+/// Creates a client for a node. The client connects at the first call, reconnects when necessary,
+/// and follows the node to a new address. The connection is closed if a ping gets no response
+/// within `ping_timeout`.
 ///
 /// # Errors
 /// When the address is invalid.
-pub fn client(me: &Me, to: To<'_>, within: Duration) -> Result<Client, tonic::transport::Error> {
-    let (tls, name) = (me.tls.clone(), to.name.map(str::to_owned));
+pub fn client(me: &Me, to: To<'_>, ping_timeout: Duration) -> Result<Client, tonic::transport::Error> {
+    let tls = me.tls.clone();
+    let name = to.name.map(str::to_owned);
     let connect = move |address: &str| {
         let endpoint = Endpoint::from_shared(format!("http://{address}"))?
             .connect_timeout(CONNECT_TIMEOUT)
             .tcp_nodelay(true)
             .http2_keep_alive_interval(KEEP_ALIVE)
-            .keep_alive_timeout(within)
+            .keep_alive_timeout(ping_timeout)
             .keep_alive_while_idle(true)
             .initial_stream_window_size(WINDOW_BYTES)
             .initial_connection_window_size(2 * WINDOW_BYTES);
@@ -107,9 +111,10 @@ pub fn client(me: &Me, to: To<'_>, within: Duration) -> Result<Client, tonic::tr
             None => machine::connect_lazy(&endpoint),
         })
     };
+
     let route = Route::new(to.id, to.address, me.addresses.clone(), connect)?;
-    let claimed = InterceptedService::new(route, Claim::new(&me.identity, to.id, me.acquaintances.clone()));
-    Ok(PeerClient::new(claimed)
+    let service = InterceptedService::new(route, Claim::new(&me.identity, to.id, me.acquaintances.clone()));
+    Ok(PeerClient::new(service)
         .max_decoding_message_size(MAX_MESSAGE_BYTES)
         .max_encoding_message_size(MAX_MESSAGE_BYTES))
 }

@@ -1,5 +1,5 @@
-//! Sizes the responses that carry audit records to the speed of the link. Each then arrives long before its timeout, and delays the
-//! link's other traffic only briefly.
+//! Sizes the responses that carry audit records to the speed of the link. Each then arrives long
+//! before its timeout, and delays the link's other traffic only briefly.
 
 use std::time::Duration;
 
@@ -30,7 +30,8 @@ impl ChunkSize {
         self.bytes.clamp(MIN_BYTES, MAX_BYTES)
     }
 
-    /// Adapts to a response. Small responses prove nothing about the link, so the size decays while they last.
+    /// Adapts to a response. Small responses prove nothing about the link, so the size decays while
+    /// they last.
     pub(crate) fn record(&mut self, received: usize, took: Duration) {
         if received <= 2 * MIN_BYTES as usize {
             self.round_trip = took;
@@ -49,7 +50,8 @@ mod tests {
     fn chunks_are_quick_and_use_the_link_at_any_speed_and_distance() {
         for rate in [1e3, 5e4, 1e6, 1e7] {
             for round_trip in [0.001, 0.1, 1.0] {
-                let (mut size, took) = (ChunkSize::default(), |bytes| round_trip + f64::from(bytes) / rate);
+                let mut size = ChunkSize::default();
+                let took = |bytes| round_trip + f64::from(bytes) / rate;
                 for _ in 0..100 {
                     size.record(size.bytes() as usize, Duration::from_secs_f64(took(size.bytes())));
                     assert!(took(size.bytes()) < took(2 * MIN_BYTES) + 0.21, "{rate} {round_trip}");

@@ -1,5 +1,6 @@
-//! The client side of the peer protocol. It holds the connections to other members, and makes the calls that do not go through
-//! openraft, such as ReadIndex requests, forwarded writes and status requests.
+//! The client side of the peer protocol. It holds the connections to other members, and makes the
+//! calls that do not go through openraft, such as ReadIndex requests, forwarded writes and status
+//! requests.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
@@ -35,7 +36,8 @@ use crate::peers::round_trip::RoundTrips;
 /// Timeout for a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Timeout for `Identify`. It allows for opening a connection to a distant node or over a busy link.
+/// Timeout for `Identify`. It allows for opening a connection to a distant node or over a busy
+/// link.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Timeout for a call to a node outside the cluster.
@@ -44,12 +46,14 @@ pub const STRANGER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for a node to start with its new identity, for which it runs its key command.
 const ADOPT_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The client for this node's calls to its peers. It keeps three connections to each peer, each opened at its first call.
+/// The client for this node's calls to its peers. It keeps three connections to each peer, each
+/// opened at its first call.
 pub struct PeerCalls {
     me: Me,
     peers: Mutex<HashMap<(u64, String), Peer>>,
     last_responses: Mutex<BTreeMap<u64, LastResponse>>,
-    /// The cluster versions that the members offer, taken from their responses to this node as the leader.
+    /// The cluster versions that the members offer, taken from their responses to this node as the
+    /// leader.
     pub offers: Offers,
     /// The voters' clocks, from their responses.
     pub clocks: Clocks,
@@ -67,14 +71,15 @@ pub(crate) struct LastResponse {
 
 impl LastResponse {
     /// Records a response that has just arrived.
-    pub fn new(answer: &ConfirmResponse) -> Self {
-        let voted_for = answer.vote.map(|vote| vote.node_id);
-        Self { at: Instant::now(), waiting: Duration::from_millis(answer.waiting_ms), voted_for }
+    pub fn new(response: &ConfirmResponse) -> Self {
+        let voted_for = response.vote.map(|vote| vote.node_id);
+        Self { at: Instant::now(), waiting: Duration::from_millis(response.waiting_ms), voted_for }
     }
 }
 
-/// The learners that an operator is promoting, and has thereby declared trusted. One may have a higher vote from an earlier
-/// promotion that was never committed, and could not catch up otherwise.
+/// The learners that an operator is promoting, and has thereby declared trusted. One may have a
+/// higher vote from an earlier promotion that was never committed, and could not catch up
+/// otherwise.
 #[derive(Default)]
 pub(crate) struct Promotions(Mutex<BTreeMap<u64, Weak<()>>>);
 
@@ -96,7 +101,8 @@ struct Peer {
     client: Client,
     forwarder: Option<Arc<Forwarder>>,
     read_index: Vec<PersistentStream<ReadIndexRequest, ReadIndexResponse>>,
-    /// Only for heartbeats, votes and `confirm`, which are small messages that must not be queued behind others.
+    /// Only for heartbeats, votes and `confirm`, which are small messages that must not be queued
+    /// behind others.
     urgent: Client,
     confirm: Vec<PersistentStream<ConfirmRequest, ConfirmResponse>>,
     round_trips: RoundTrips,
@@ -106,15 +112,16 @@ struct Peer {
     chunk_size: ChunkSize,
 }
 
-/// Keeps the stream for the next request. After a failure the other streams of the same connection are dropped too.
+/// Keeps the stream for the next request. After a failure the other streams of the same connection
+/// are dropped too.
 fn put_back<Req, Res>(
     streams: &mut Vec<PersistentStream<Req, Res>>,
-    asked: Result<(Res, PersistentStream<Req, Res>), Status>,
+    result: Result<(Res, PersistentStream<Req, Res>), Status>,
 ) -> Result<Res, Status> {
-    match asked {
-        Ok((answer, stream)) => {
+    match result {
+        Ok((response, stream)) => {
             streams.push(stream);
-            Ok(answer)
+            Ok(response)
         }
         Err(status) => {
             streams.clear();
@@ -124,9 +131,9 @@ fn put_back<Req, Res>(
 }
 
 /// A request with a timeout.
-pub fn timed<T>(message: T, limit: Duration) -> Request<T> {
+pub fn timed<T>(message: T, timeout: Duration) -> Request<T> {
     let mut request = Request::new(message);
-    request.set_timeout(limit);
+    request.set_timeout(timeout);
     request
 }
 
@@ -152,18 +159,19 @@ impl PeerCalls {
         &self.me
     }
 
-    fn with<T>(&self, member: &Member, act: impl FnOnce(&mut Peer) -> T) -> Result<T, Status> {
+    fn with_peer<T>(&self, member: &Member, f: impl FnOnce(&mut Peer) -> T) -> Result<T, Status> {
         let mut peers = self.peers.lock();
         let peer = match peers.entry((member.node_id, member.peer_address.clone())) {
-            Entry::Occupied(there) => there.into_mut(),
-            Entry::Vacant(free) => {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
                 let to = To::member(member.node_id, member);
-                let connect = |within| channel::client(&self.me, to, within).map_err(|e| bad_address(&e));
+                let connect =
+                    |keep_alive| channel::client(&self.me, to, keep_alive).map_err(|e| bad_address(&e));
                 let mut bulk = connect(BULK_KEEP_ALIVE)?;
                 if member.role() == NodeRole::Provincial {
                     bulk = bulk.accept_compressed(CompressionEncoding::Gzip);
                 }
-                free.insert(Peer {
+                entry.insert(Peer {
                     client: connect(KEEP_ALIVE)?,
                     forwarder: None,
                     read_index: Vec::new(),
@@ -176,19 +184,20 @@ impl PeerCalls {
                 })
             }
         };
-        Ok(act(peer))
+        Ok(f(peer))
     }
 
     /// The connection for ordinary calls.
     #[doc(hidden)]
     pub fn to(&self, member: &Member) -> Result<Client, Status> {
-        self.with(member, |peer| peer.client.clone())
+        self.with_peer(member, |peer| peer.client.clone())
     }
 
     /// Makes a call with a short timeout and a small response.
     ///
-    /// tonic starts a call's timeout only once it has a connection, and makes one attempt to connect for each waiting call in turn.
-    /// This allows for a single attempt, however many calls are waiting.
+    /// tonic starts a call's timeout only once it has a connection, and makes one attempt to
+    /// connect for each waiting call in turn. This method's timeout allows for a single attempt,
+    /// however many calls are waiting.
     #[doc(hidden)]
     pub async fn call<Req, Res, F: Future<Output = Result<Response<Res>, Status>>>(
         &self,
@@ -202,19 +211,19 @@ impl PeerCalls {
         Ok(call.await.map_err(|_| Status::unavailable("the connection timed out"))??.into_inner())
     }
 
-    /// The connection for heartbeats and votes. It is open before an election needs it, because the voters constantly call each
-    /// other on it.
+    /// The connection for heartbeats and votes. It is open before an election needs it, because the
+    /// voters constantly call each other on it.
     ///
     /// # Errors
     /// When the member's address is invalid.
     pub fn urgent(&self, member: &Member) -> Result<Client, Status> {
-        self.with(member, |peer| peer.urgent.clone())
+        self.with_peer(member, |peer| peer.urgent.clone())
     }
 
     /// Closes the connections to removed members and former addresses.
     pub(crate) fn retain(&self, members: &[(Member, bool)]) {
         self.peers.lock().retain(|(id, address), _| {
-            members.iter().any(|(it, _)| it.node_id == *id && it.peer_address == *address)
+            members.iter().any(|(member, _)| member.node_id == *id && member.peer_address == *address)
         });
     }
 
@@ -237,7 +246,8 @@ impl PeerCalls {
         self.last_responses.lock().clone()
     }
 
-    /// Requests a confirmed read index from the leader. The caller applies the timeout. Canceling the request closes its stream.
+    /// Requests a confirmed read index from the leader. The caller applies the timeout. Canceling
+    /// the request closes its stream.
     ///
     /// # Errors
     /// The stream's status. The caller must send a new request and never use an old response.
@@ -246,38 +256,45 @@ impl PeerCalls {
         leader: &Member,
         request: ReadIndexRequest,
     ) -> Result<ReadIndexResponse, Status> {
-        let (mut client, kept) = self.with(leader, |peer| (peer.client.clone(), peer.read_index.pop()))?;
-        let asked = match kept {
-            Some(kept) => kept.exchange(request).await,
+        let (mut client, idle_stream) =
+            self.with_peer(leader, |peer| (peer.client.clone(), peer.read_index.pop()))?;
+        let result = match idle_stream {
+            Some(idle_stream) => idle_stream.exchange(request).await,
             None => {
-                PersistentStream::open(|asked| async move { client.read_index(asked).await }, request).await
+                PersistentStream::open(|requests| async move { client.read_index(requests).await }, request)
+                    .await
             }
         };
-        self.with(leader, |peer| put_back(&mut peer.read_index, asked))?
+        self.with_peer(leader, |peer| put_back(&mut peer.read_index, result))?
     }
 
-    /// Requests a voter's vote and, if `request.read` is set, its part of a quorum read. The caller applies the timeout, as for
-    /// [`PeerCalls::read_index`].
-    ///
-    /// # Errors
-    /// The stream's status.
+    /// Requests a voter's vote and, if `request.read` is set, its part of a quorum read. The caller
+    /// applies the timeout, as for [`PeerCalls::read_index`].
     pub async fn confirm(&self, voter: &Member, request: ConfirmRequest) -> Result<ConfirmResponse, Status> {
-        let (mut client, kept) = self.with(voter, |peer| (peer.urgent.clone(), peer.confirm.pop()))?;
+        let (mut client, idle_stream) =
+            self.with_peer(voter, |peer| (peer.urgent.clone(), peer.confirm.pop()))?;
+
         // A new connection takes several round trips, so its first call is not measured.
-        let (begun, is_open) = (Instant::now(), kept.is_some());
-        let asked = match kept {
-            Some(kept) => kept.exchange(request).await,
-            None => PersistentStream::open(|asked| async move { client.confirm(asked).await }, request).await,
-        };
-        if let Ok((answer, _)) = &asked {
-            self.clocks.record(voter.node_id, answer.clock_ms);
-            self.last_responses.lock().insert(voter.node_id, LastResponse::new(answer));
-        }
-        self.with(voter, |peer| {
-            if is_open && asked.is_ok() {
-                peer.round_trips.record(begun.elapsed());
+        let started = Instant::now();
+        let is_open = idle_stream.is_some();
+        let result = match idle_stream {
+            Some(idle_stream) => idle_stream.exchange(request).await,
+            None => {
+                PersistentStream::open(|requests| async move { client.confirm(requests).await }, request)
+                    .await
             }
-            put_back(&mut peer.confirm, asked)
+        };
+
+        if let Ok((response, _)) = &result {
+            self.clocks.record(voter.node_id, response.clock_ms);
+            self.last_responses.lock().insert(voter.node_id, LastResponse::new(response));
+        }
+
+        self.with_peer(voter, |peer| {
+            if is_open && result.is_ok() {
+                peer.round_trips.record(started.elapsed());
+            }
+            put_back(&mut peer.confirm, result)
         })?
     }
 
@@ -302,7 +319,7 @@ impl PeerCalls {
         command: Bytes,
         timeout: Duration,
     ) -> Result<Reply, ProposeError> {
-        let forwarder = self.with(leader, |peer| match class {
+        let forwarder = self.with_peer(leader, |peer| match class {
             Class::Interactive => Forwarder::current(&mut peer.forwarder, &peer.client, class),
             Class::Bulk => Forwarder::current(&mut peer.bulk_forwarder, &peer.bulk, class),
         });
@@ -313,9 +330,6 @@ impl PeerCalls {
     }
 
     /// Forwards an operator's request to the leader, within `timeout`.
-    ///
-    /// # Errors
-    /// The call's status.
     pub async fn admin(
         &self,
         leader: &Member,
@@ -339,7 +353,8 @@ impl PeerCalls {
         Ok(self.to(leader)?.admin(request).await?.into_inner())
     }
 
-    /// Sets or releases a member's hold on the cluster version. Returns the highest version that the member then offers.
+    /// Sets or releases a member's hold on the cluster version. Returns the highest version that
+    /// the member then offers.
     ///
     /// # Errors
     /// The call's status; `UNIMPLEMENTED` from earlier versions.
@@ -348,10 +363,8 @@ impl PeerCalls {
         Ok(self.call(member, HoldLevelRequest { hold }, STATUS_TIMEOUT, send).await?.level)
     }
 
-    /// Asks a member for records of its audit log, within `timeout`. It is here only because this path is released.
-    ///
-    /// # Errors
-    /// The call's status.
+    /// Requests records of a member's audit log, within `timeout`. This method is here only because
+    /// its path is part of the released API.
     pub async fn read_audit(
         &self,
         member: &Member,
@@ -371,27 +384,26 @@ impl PeerCalls {
         member: &Member,
         call: impl FnOnce(Client, u32) -> F,
     ) -> Result<T, Status> {
-        let (client, max_bytes) = self.with(member, |peer| (peer.bulk.clone(), peer.chunk_size.bytes()))?;
-        let begun = Instant::now();
+        let (client, max_bytes) =
+            self.with_peer(member, |peer| (peer.bulk.clone(), peer.chunk_size.bytes()))?;
+        let started = Instant::now();
         let response = call(client, max_bytes).await.map(Response::into_inner);
-        self.with(member, |peer| match &response {
-            Ok(response) => peer.chunk_size.record(response.encoded_len(), begun.elapsed()),
+
+        self.with_peer(member, |peer| match &response {
+            Ok(response) => peer.chunk_size.record(response.encoded_len(), started.elapsed()),
             Err(_) => peer.chunk_size = ChunkSize::default(),
         })?;
         response
     }
 
     /// Asks a member for its status.
-    ///
-    /// # Errors
-    /// The call's status.
     pub async fn status(&self, member: &Member) -> Result<NodeStatus, Status> {
         let send = |mut client: Client, request| async move { client.node_status(request).await };
         let response = self.call(member, NodeStatusRequest {}, STATUS_TIMEOUT, send).await?;
         response.status.ok_or_else(|| Status::internal("a response without a status"))
     }
 
-    /// Exchanges incarnations with a member: see `identify`.
+    /// Exchanges incarnations with a member: see `membership::identify`.
     ///
     /// # Errors
     /// The call's status; `UNIMPLEMENTED` from earlier versions.
@@ -414,8 +426,9 @@ impl PeerCalls {
     }
 }
 
-/// Requests a node's description if `to` has no id, and otherwise assigns that identity to the node. The receiver does not check
-/// the identification that other peer calls carry, so this also works for nodes without a cluster.
+/// Requests a node's description if `to` has no id, and otherwise assigns that identity to the
+/// node. The receiver does not check the identification that other peer calls carry, so this also
+/// works for nodes without a cluster.
 ///
 /// # Errors
 /// The call's status; `ALREADY_EXISTS` when the node has another identity.
@@ -455,9 +468,9 @@ mod tests {
         let identity = Identity { cluster_id: "cluster".to_owned(), node_id: 1, name: "one".to_owned() };
         let calls = PeerCalls::new(Me::new(identity, None));
 
-        let begun = Instant::now();
+        let started = Instant::now();
         let results = futures::future::join_all((0..20).map(|_| calls.status(&member))).await;
-        assert_eq!(begun.elapsed(), CONNECT_TIMEOUT + STATUS_TIMEOUT);
+        assert_eq!(started.elapsed(), CONNECT_TIMEOUT + STATUS_TIMEOUT);
         // The first call gets the error of its own attempt to connect.
         assert!(
             results.into_iter().skip(1).all(|result| result.unwrap_err().code() == tonic::Code::Unavailable)

@@ -1,11 +1,13 @@
 //! The timestamps that a leader assigns to log entries.
 //!
-//! The state machine takes the current time only from these timestamps, and that time never decreases. If a leader's clock were a
-//! month ahead, all nodes would permanently jump ahead with it. The request ids that deduplicate writes would expire before
-//! clients could retry, old record versions would be deleted too early, and people's consents would expire.
+//! The state machine takes the current time only from these timestamps, and that time never
+//! decreases. If a leader's clock were a month ahead, all nodes would permanently jump ahead with
+//! it. The request ids that deduplicate writes would expire before clients could retry, old record
+//! versions would be deleted too early, and people's consents would expire.
 //!
-//! To prevent this, the leader compares its clock with the median of the voters' clocks, and uses the median if the two are far
-//! apart. The voters report their clocks in their responses to `Confirm`, an RPC that they call on each other twice a second.
+//! To prevent this, the leader compares its clock with the median of the voters' clocks, and uses
+//! the median if the two are far apart. The voters report their clocks in their responses to
+//! `Confirm`, an RPC that they call on each other twice a second.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,12 +20,12 @@ use parking_lot::Mutex;
 use crate::engine::leader;
 use crate::engine::types::Raft;
 
-/// The leader uses its own clock if it is within this distance of the median. The value is larger than the skew between
-/// synchronized clocks, and smaller than the shortest request window.
+/// The leader uses its own clock if it is within this distance of the median. The value is larger
+/// than the skew between synchronized clocks, and smaller than the shortest request window.
 const TOLERANCE_MS: u64 = 10_000;
 
 /// How long a voter's clock reading stays valid. Voters send one twice a second.
-const FRESH: Duration = Duration::from_secs(10);
+const READING_TTL: Duration = Duration::from_secs(10);
 
 /// The voters' clocks, from their responses.
 #[derive(Default)]
@@ -36,24 +38,30 @@ pub struct Clocks {
 
 impl Clocks {
     /// Records a voter's clock reading. Earlier versions do not report their clock and send 0.
-    pub fn record(&self, voter: u64, its_ms: u64) {
-        let its_ms = if its_ms == 0 { now_ms() } else { its_ms };
+    pub fn record(&self, voter: u64, clock_ms: u64) {
+        let clock_ms = if clock_ms == 0 { now_ms() } else { clock_ms };
         let mut readings = self.readings.lock();
-        readings.insert(voter, (its_ms, Moment::now()));
+        readings.insert(voter, (clock_ms, Moment::now()));
     }
 
     /// The timestamp for an entry; `None` until the clocks of a quorum are known.
     pub fn agreed(&self, raft: &Raft) -> Option<u64> {
         let me = raft.node_id();
         let mut readings = self.readings.lock();
-        readings.retain(|_, (_, heard)| heard.elapsed() < FRESH);
+        readings.retain(|_, (_, received)| received.elapsed() < READING_TTL);
         if !leader::is_majority(raft, |voter| voter == me || readings.contains_key(voter)) {
             return None;
         }
-        let since = |heard: &Moment| u64::try_from(heard.elapsed().as_millis()).unwrap_or(u64::MAX);
-        let others = readings.values().map(|(its_ms, heard)| its_ms.saturating_add(since(heard))).collect();
+
+        let elapsed_ms =
+            |received: &Moment| u64::try_from(received.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let others = readings
+            .values()
+            .map(|(clock_ms, received)| clock_ms.saturating_add(elapsed_ms(received)))
+            .collect();
         let own = now_ms();
-        let agreed = agreed(own, others);
+        let agreed = agreed_time(own, others);
+
         let is_off = agreed != own;
         if self.is_off.swap(is_off, Ordering::Relaxed) != is_off && is_off {
             tracing::warn!(
@@ -66,12 +74,13 @@ impl Clocks {
     }
 }
 
-/// The leader's clock, or the median if the leader's clock is far from it. With an even number of clocks the lower median is
-/// used, because a log time that stands still for a while does less harm than one that jumps ahead.
-fn agreed(own: u64, mut all: Vec<u64>) -> u64 {
-    all.push(own);
-    all.sort_unstable();
-    let median = all[(all.len() - 1) / 2];
+/// The leader's clock, or the median if the leader's clock is far from it. With an even number of
+/// clocks the lower median is used, because a log time that stands still for a while does less harm
+/// than one that jumps ahead.
+fn agreed_time(own: u64, mut clocks: Vec<u64>) -> u64 {
+    clocks.push(own);
+    clocks.sort_unstable();
+    let median = clocks[(clocks.len() - 1) / 2];
     if own.abs_diff(median) > TOLERANCE_MS && !defect::has(Defect::TrustedClock) { median } else { own }
 }
 
@@ -94,7 +103,7 @@ mod tests {
             ("two of five", NOW + MONTH, vec![NOW, NOW + 1, NOW + 2, NOW + MONTH], NOW + 2),
         ];
         for (case, own, others, expected) in cases {
-            assert_eq!(agreed(own, others), expected, "{case}");
+            assert_eq!(agreed_time(own, others), expected, "{case}");
         }
     }
 }

@@ -1,6 +1,8 @@
-//! Compresses the entries for provincial nodes, whose links are thin. Each entry is compressed once for all of them.
+//! Compresses the entries for provincial nodes, whose links are slow. Each entry is compressed once
+//! for all of them.
 //!
-//! Voters get plain entries, because every write waits for them. Older releases cannot decompress, so this needs cluster version 6.
+//! Voters get plain entries, because every write waits for them. Older releases cannot decompress,
+//! so this needs cluster version 6.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -14,19 +16,20 @@ use tonic::Status;
 
 use crate::peers::channel::MAX_MESSAGE_BYTES;
 
-/// A smaller entry has too few repetitions.
+/// Smaller entries are not compressed, because they contain too little repetition.
 const MIN_BYTES: usize = 256;
 
 /// Larger requests are compressed on a blocking thread.
 const MAX_INLINE_BYTES: usize = 16 << 10;
 
-/// How much of the newest entries is remembered. Nodes that are further behind get theirs compressed again.
+/// The total size of the newest entries that are cached. Entries for nodes that are further behind
+/// are compressed again.
 const CACHE_BYTES: usize = 4 << 20;
 
 /// The compressed form of an entry; `None` if that saves too little.
 type Compressed = Arc<OnceLock<Option<Bytes>>>;
 
-/// Compresses entries, and remembers the newest results. Cheap to clone.
+/// Compresses entries, and caches the newest results. Cheap to clone.
 #[derive(Clone, Default)]
 pub struct Compressor(Arc<Mutex<Cache>>);
 
@@ -38,35 +41,41 @@ struct Cache {
 }
 
 impl Compressor {
-    /// Compresses the entries of a request for which it pays.
+    /// Compresses those entries of a request for which it is worthwhile.
     pub async fn compress(&self, request: AppendRequest) -> AppendRequest {
         if request.entries.iter().map(Bytes::len).sum::<usize>() <= MAX_INLINE_BYTES {
             return self.compress_now(request);
         }
-        let (this, copy) = (self.clone(), request.clone());
+
+        let this = self.clone();
+        let copy = request.clone();
         machine::blocking(move || this.compress_now(copy)).await.unwrap_or(request)
     }
 
     fn compress_now(&self, mut request: AppendRequest) -> AppendRequest {
         let first = request.prev.map_or(0, |prev| prev.index + 1);
         for (index, entry) in (first..).zip(&mut request.entries) {
-            let cached = (entry.len() >= MIN_BYTES).then(|| self.0.lock().of(index, entry));
+            let cached = (entry.len() >= MIN_BYTES).then(|| self.0.lock().slot(index, entry));
             let compressed = cached.and_then(|cached| cached.get_or_init(|| deflate(entry)).clone());
-            request.inflated_bytes.push(compressed.map_or(0, |it| std::mem::replace(entry, it).len() as u32));
+            request
+                .inflated_bytes
+                .push(compressed.map_or(0, |bytes| std::mem::replace(entry, bytes).len() as u32));
         }
         request
     }
 }
 
 impl Cache {
-    fn of(&mut self, index: u64, entry: &Bytes) -> Compressed {
+    fn slot(&mut self, index: u64, entry: &Bytes) -> Compressed {
         // A later leader may have put another entry at this index.
         if let Some((_, compressed)) = self.entries.get(&index).filter(|(plain, _)| plain == entry) {
             return compressed.clone();
         }
+
         let compressed = Compressed::default();
         let replaced = self.entries.insert(index, (entry.clone(), compressed.clone()));
         self.bytes = self.bytes + entry.len() - replaced.map_or(0, |(plain, _)| plain.len());
+
         while self.bytes > CACHE_BYTES
             && let Some((_, (plain, _))) = self.entries.pop_first()
         {
@@ -92,6 +101,7 @@ pub fn decompress(mut request: AppendRequest) -> Result<AppendRequest, Status> {
     if lengths.iter().map(|length| u64::from(*length)).sum::<u64>() > MAX_MESSAGE_BYTES as u64 {
         return Err(Status::invalid_argument("the compressed entries are too large"));
     }
+
     for (entry, length) in request.entries.iter_mut().zip(lengths).filter(|(_, length)| *length > 0) {
         let mut plain = Vec::with_capacity(length as usize);
         let status = Decompress::new(false).decompress_vec(entry, &mut plain, FlushDecompress::Finish);
@@ -121,8 +131,8 @@ mod tests {
         let mut random = rand_chacha::ChaCha8Rng::seed_from_u64(1);
         let plain = request(&[vec![1; 100], vec![2; 50_000], (0..5000).map(|_| random.random()).collect()]);
         let compressor = Compressor::default();
-        let (one, other) =
-            (compressor.compress(plain.clone()).await, compressor.compress(plain.clone()).await);
+        let one = compressor.compress(plain.clone()).await;
+        let other = compressor.compress(plain.clone()).await;
         assert_eq!(one.inflated_bytes, [0, 50_000, 0]);
         assert!(one.entries[1].len() < 500 && one.entries[1].as_ptr() == other.entries[1].as_ptr());
         assert_eq!(decompress(one).unwrap(), plain);

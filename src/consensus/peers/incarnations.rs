@@ -1,32 +1,38 @@
-//! Detects a node that runs on an old copy of its data directory, or on a clone while the original is still running. The goal is
-//! to catch such a node before it votes or acknowledges entries.
+//! Detects a node that runs on an old copy of its data directory, or on a clone while the original
+//! is still running. The goal is to catch such a node before it votes or acknowledges entries.
 //!
-//! An *incarnation* is a random id. A node generates one at each start (its *start incarnation*), and further ones periodically
-//! while it runs. It keeps all of its own incarnations in its data directory (`storage::incarnations`), so an old copy of that
-//! directory lacks the newest ones. Each peer stores the newest incarnation that it has seen from the node.
+//! An *incarnation* is a random id. A node generates one at each start (its *start incarnation*),
+//! and further ones periodically while it runs. It keeps all of its own incarnations in its data
+//! directory (`dancu_store::storage::incarnations`), so an old copy of that directory lacks the
+//! newest ones. Each peer stores the newest incarnation that it has seen from the node.
 //!
-//! Every peer call carries two incarnations: the caller's start incarnation, and the receiver's newest incarnation as far as the
-//! caller knows. In addition, nodes call the `Identify` RPC on each other at startup and every two seconds. That call also
-//! carries the last log entry that each of the two nodes has acknowledged to the other. The rules are:
+//! Every peer call carries two incarnations: the caller's start incarnation, and the receiver's
+//! newest incarnation as far as the caller knows. In addition, nodes call the `Identify` RPC on
+//! each other at startup and every two seconds. That call also carries the last log entry that each
+//! of the two nodes has acknowledged to the other. The rules are:
 //!
-//! - **If the caller knows an incarnation of the receiver that the receiver itself lacks**, the receiver runs on an old copy. The
-//!   same is true if the receiver has forgotten an entry that it acknowledged, or the leader to which it acknowledged that entry.
-//!   That second check is needed because a disk image of a running node may contain the node's newest incarnation and still be
+//! - **If the caller knows an incarnation of the receiver that the receiver itself lacks**, the
+//!   receiver runs on an old copy. The same is true if the receiver has forgotten an entry that it
+//!   acknowledged, or the leader to which it acknowledged that entry. That second check is needed
+//!   because a disk image of a running node may contain the node's newest incarnation and still be
 //!   outdated.
-//! - **This node neither votes for a peer nor acknowledges its entries until the peer has durably stored this node's start
-//!   incarnation.** If this node's data directory is later replaced by an old copy, that peer will notice.
-//! - **If two processes have the same node id**, the real member is the one that listens at the member's address. When a call
-//!   carries an unknown start incarnation, the receiver asks the process at that address for its start incarnation. It accepts
-//!   the call only if the two are equal. If they differ, two processes are running at once, and the caller is the clone. A
-//!   response that was obtained before the caller's first call does not count, because the member may have restarted since.
+//! - **This node neither votes for a peer nor acknowledges its entries until the peer has durably
+//!   stored this node's start incarnation.** If this node's data directory is later replaced by an
+//!   old copy, that peer will notice.
+//! - **If two processes have the same node id**, the real member is the one that listens at the
+//!   member's address. When a call carries an unknown start incarnation, the receiver asks the
+//!   process at that address for its start incarnation. It accepts the call only if the two are
+//!   equal. If they differ, two processes are running at once, and the caller is the clone. A
+//!   response that was obtained before the caller's first call does not count, because the member
+//!   may have restarted since.
 //!
 //! Nodes that run earlier releases send no incarnations and are accepted without these checks.
 //!
-//! Only a voter's memory stops a node. A learner's raises an alert.
+//! Only the evidence of a voter stops a node. The evidence of a learner raises an alert.
 //!
-//! **Limitation.** A rollback is not stopped if every voter that knows of the node's later entries is down or unreachable. The
-//! node then looks as if it had merely restarted. Writes that only those peers still have are lost, as if the node's disk had
-//! failed.
+//! **Limitation.** A rollback is not stopped if every voter that knows of the node's later entries
+//! is down or unreachable. The node then looks as if it had merely restarted. Writes that only
+//! those peers still have are lost, as if the node's disk had failed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,23 +60,27 @@ pub struct Claimed {
 pub struct PeerIncarnations {
     own: Incarnations,
     contacts: Mutex<BTreeMap<u64, Contact>>,
-    /// True once this node has asked the other voters what they remember of it, which it does after every start.
+    /// True once this node has asked the other voters what they remember of it, which it does after
+    /// every start.
     compared: watch::Sender<bool>,
 }
 
 /// What this node has observed of a member since this node started.
 #[derive(Default)]
 struct Contact {
-    /// The start incarnation of the process that responded at the member's address, and when the request was sent.
-    met: Option<(u64, Instant)>,
-    /// The last unrecognized start incarnation seen in a call, and the time of the first call that carried it.
+    /// The start incarnation of the process that responded at the member's address, and when the
+    /// request was sent.
+    verified: Option<(u64, Instant)>,
+    /// The last unrecognized start incarnation seen in a call, and the time of the first call that
+    /// carried it.
     claimed: Option<(u64, Instant)>,
-    /// The highest entry that the member acknowledged to this node as its leader, and the leader's vote at that time.
+    /// The highest entry that the member acknowledged to this node as its leader, and the leader's
+    /// vote at that time.
     acknowledged: Option<(Vote, LogId)>,
     /// True once the member has stored this node's start incarnation.
     is_introduced: bool,
     /// Held while an incoming call is verified by a request to the member's address.
-    asking: Arc<tokio::sync::Mutex<()>>,
+    verification_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl PeerIncarnations {
@@ -90,8 +100,8 @@ impl PeerIncarnations {
         self.own.newest()
     }
 
-    /// True if this node's data directory contains the incarnation `id` that `member` remembers. If the running process generated
-    /// `id`, also records that the member has stored this start.
+    /// True if this node's data directory contains the incarnation `id` that `member` remembers. If
+    /// the running process generated `id`, also records that the member has stored this start.
     pub fn has(&self, member: u64, id: u64) -> bool {
         if self.own.is_of_this_run(id) {
             self.contacts.lock().entry(member).or_default().is_introduced = true;
@@ -109,13 +119,14 @@ impl PeerIncarnations {
         self.own.is_of_this_run(id)
     }
 
-    /// Records a successful response to an append request or a snapshot, which means that the member has the entry on disk.
+    /// Records a successful response to an append request or a snapshot, which means that the
+    /// member has the entry on disk.
     pub fn acknowledged(&self, member: u64, vote: Vote, id: LogId) {
         let mut contacts = self.contacts.lock();
-        let held = &mut contacts.entry(member).or_default().acknowledged;
+        let highest = &mut contacts.entry(member).or_default().acknowledged;
         let order = |(vote, id): &(Vote, LogId)| (vote.term, vote.node_id, id.index);
-        if held.as_ref().map(order) < Some(order(&(vote, id))) {
-            *held = Some((vote, id));
+        if highest.as_ref().map(order) < Some(order(&(vote, id))) {
+            *highest = Some((vote, id));
         }
     }
 
@@ -126,46 +137,53 @@ impl PeerIncarnations {
         Remembered { incarnation: self.claim(member).receiver, vote, acknowledged }
     }
 
-    /// True if the caller is the process that responds at the member's address. An unknown caller is recorded.
+    /// True if the caller is the process that responds at the member's address. An unknown caller
+    /// is recorded.
     pub fn is_known_process(&self, member: u64, id: u64) -> bool {
         let mut contacts = self.contacts.lock();
         let contact = contacts.entry(member).or_default();
-        if contact.met.is_some_and(|(met, _)| met == id) {
+        if contact.verified.is_some_and(|(verified, _)| verified == id) {
             return true;
         }
+
         if contact.claimed.is_none_or(|(claimed, _)| claimed != id) {
             contact.claimed = Some((id, Instant::now()));
         }
         false
     }
 
-    /// True if an unknown process has called as this member, so that the member's address must be checked.
+    /// True if an unknown process has called as this member, so that the member's address must be
+    /// checked.
     pub fn has_unverified_caller(&self, member: u64) -> bool {
         let contacts = self.contacts.lock();
         let id = |seen: Option<(u64, Instant)>| seen.map(|(id, _)| id);
         contacts
             .get(&member)
-            .is_some_and(|contact| contact.claimed.is_some() && id(contact.claimed) != id(contact.met))
+            .is_some_and(|contact| contact.claimed.is_some() && id(contact.claimed) != id(contact.verified))
     }
 
-    /// The start incarnation of a different process that responded at the member's address after the first call from the process
-    /// `id`; 0 if there is none.
+    /// The start incarnation of a different process that responded at the member's address after
+    /// the first call from the process `id`; 0 if there is none.
     pub fn other_process(&self, member: u64, id: u64) -> u64 {
         let contacts = self.contacts.lock();
-        let seen = contacts.get(&member).and_then(|contact| contact.met.zip(contact.claimed));
+        let seen = contacts.get(&member).and_then(|contact| contact.verified.zip(contact.claimed));
         match seen {
-            Some(((met, asked), (claimed, first))) if claimed == id && met != id && asked >= first => met,
+            Some(((verified, sent_at), (claimed, first_call)))
+                if claimed == id && verified != id && sent_at >= first_call =>
+            {
+                verified
+            }
             _ => 0,
         }
     }
 
     /// The lock that limits requests to a member's address to one at a time.
     pub fn asking(&self, member: u64) -> Arc<tokio::sync::Mutex<()>> {
-        self.contacts.lock().entry(member).or_default().asking.clone()
+        self.contacts.lock().entry(member).or_default().verification_lock.clone()
     }
 
-    /// Records that the process `start` responded at the member's address to a request sent at `asked`. Its newest incarnation is
-    /// stored durably before its calls are accepted.
+    /// Records that the process `start` responded at the member's address to a request sent at
+    /// `sent_at`. Its newest incarnation is stored durably before its calls are accepted.
     ///
     /// # Errors
     /// If writing to this node's disk fails.
@@ -173,20 +191,21 @@ impl PeerIncarnations {
         self: &Arc<Self>,
         member: u64,
         (start, newest): (u64, u64),
-        asked: Instant,
+        sent_at: Instant,
     ) -> Result<(), StorageError> {
         if start == 0
             || self
                 .contacts
                 .lock()
                 .get(&member)
-                .and_then(|contact| contact.met)
-                .is_some_and(|met| met.1 > asked)
+                .and_then(|contact| contact.verified)
+                .is_some_and(|verified| verified.1 > sent_at)
         {
             return Ok(());
         }
+
         self.remember(KnownMember { node_id: member, incarnation: newest, problem: String::new() }).await?;
-        self.contacts.lock().entry(member).or_default().met = Some((start, asked));
+        self.contacts.lock().entry(member).or_default().verified = Some((start, sent_at));
         Ok(())
     }
 
@@ -232,7 +251,7 @@ impl PeerIncarnations {
         self.write(move |own| own.mark_outdated(&reason)).await
     }
 
-    /// Updates that file on a blocking thread.
+    /// Updates the file of incarnations on a blocking thread.
     pub async fn write(
         self: &Arc<Self>,
         write: impl FnOnce(&Incarnations) -> Result<(), StorageError> + Send + 'static,

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Number of samples. There are at least two calls a second, so the median reflects a change within two seconds.
+/// Number of samples. There are at least two calls a second, so the median reflects a change within
+/// two seconds.
 const SAMPLES: usize = 7;
 
-/// How long the samples stay valid after the last call, so that an unreachable peer has no round-trip time.
-const FRESH: Duration = Duration::from_secs(10);
+/// How long the samples stay valid after the last call, so that an unreachable peer has no
+/// round-trip time.
+const SAMPLE_TTL: Duration = Duration::from_secs(10);
 
 /// The most recent round-trip times.
 #[derive(Debug, Default)]
@@ -26,9 +28,10 @@ impl RoundTrips {
         self.last = Some(Instant::now());
     }
 
-    /// The median, which is robust against a single late response; `None` if the peer has not responded recently.
+    /// The median, which is robust against a single late response; `None` if the peer has not
+    /// responded recently.
     pub fn median(&self) -> Option<Duration> {
-        self.last.filter(|last| last.elapsed() < FRESH)?;
+        self.last.filter(|last| last.elapsed() < SAMPLE_TTL)?;
         let mut sorted: Vec<Duration> = self.samples.iter().copied().collect();
         sorted.sort_unstable();
         sorted.get(sorted.len() / 2).copied()
@@ -44,15 +47,18 @@ mod tests {
         let ms = Duration::from_millis;
         let mut trips = RoundTrips::default();
         assert_eq!(trips.median(), None);
+
         for took in [1, 1, 400, 1] {
             trips.record(ms(took));
         }
         assert_eq!(trips.median(), Some(ms(1)), "one late answer");
+
         for _call in 0..4 {
             trips.record(ms(80));
         }
         assert_eq!(trips.median(), Some(ms(80)), "the node is farther away now");
-        tokio::time::advance(FRESH).await;
+
+        tokio::time::advance(SAMPLE_TTL).await;
         assert_eq!(trips.median(), None);
     }
 }

@@ -1,11 +1,12 @@
 //! The addresses of the other nodes, and connections that follow address changes.
 //!
-//! The members' addresses are part of the replicated membership. If a majority moves at once, the cluster cannot commit the new
-//! addresses until the nodes can reach each other. A node therefore also uses addresses that it discovers outside the membership,
-//! for example when a peer announces that it has moved. It uses such an address until the membership has a new one for that peer.
+//! The members' addresses are part of the replicated membership. If a majority moves at once, the
+//! cluster cannot commit the new addresses until the nodes can reach each other. A node therefore
+//! also uses addresses that it discovers outside the membership, for example when a peer announces
+//! that it has moved. It uses such an address until the membership has a new one for that peer.
 //!
-//! openraft does not recreate its client for a member whose address changes, so each connection looks up the current address
-//! itself.
+//! openraft does not recreate its client for a member whose address changes, so each connection
+//! looks up the current address itself.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -33,7 +34,7 @@ struct NodeAddress {
     /// The address in the membership.
     agreed: String,
     /// The address in use.
-    now: String,
+    current: String,
 }
 
 impl Addresses {
@@ -41,23 +42,24 @@ impl Addresses {
     pub fn agree(&self, id: u64, address: &str) {
         let mut known = self.0.known.lock();
         if known.get(&id).is_none_or(|known| known.agreed != address) {
-            known.insert(id, NodeAddress { agreed: address.to_owned(), now: address.to_owned() });
+            known.insert(id, NodeAddress { agreed: address.to_owned(), current: address.to_owned() });
             self.0.version.fetch_add(1, Ordering::Release);
         }
     }
 
-    /// Sets an address at which the node was discovered. Returns true if a different address was in use before.
+    /// Sets an address at which the node was discovered. Returns true if a different address was in
+    /// use before.
     pub fn find(&self, id: u64, address: &str) -> bool {
         let mut known = self.0.known.lock();
-        let Some(known) = known.get_mut(&id).filter(|known| known.now != address) else { return false };
-        address.clone_into(&mut known.now);
+        let Some(known) = known.get_mut(&id).filter(|known| known.current != address) else { return false };
+        address.clone_into(&mut known.current);
         self.0.version.fetch_add(1, Ordering::Release);
         true
     }
 
     /// The address in use, if the node is known.
     pub fn of(&self, id: u64) -> Option<String> {
-        self.0.known.lock().get(&id).map(|known| known.now.clone())
+        self.0.known.lock().get(&id).map(|known| known.current.clone())
     }
 
     fn version(&self) -> u64 {
@@ -104,18 +106,19 @@ impl Route {
         Ok(Self { target, version, channel })
     }
 
-    fn follow(&mut self) {
+    fn follow_address(&mut self) {
         let version = self.target.addresses.version();
         if version == self.version {
             return;
         }
+
         self.version = version;
-        let now = self.target.addresses.of(self.target.id);
+        let address = self.target.addresses.of(self.target.id);
         let mut newest = self.target.newest.lock();
-        if let Some(now) = now.filter(|now| *now != newest.0)
-            && let Ok(channel) = (self.target.connect)(&now)
+        if let Some(address) = address.filter(|address| *address != newest.0)
+            && let Ok(channel) = (self.target.connect)(&address)
         {
-            *newest = (now, channel);
+            *newest = (address, channel);
         }
         self.channel = newest.1.clone();
     }
@@ -127,7 +130,7 @@ impl Service<Request<Body>> for Route {
     type Future = <Channel as Service<Request<Body>>>::Future;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Error>> {
-        self.follow();
+        self.follow_address();
         self.channel.poll_ready(context)
     }
 
@@ -148,9 +151,11 @@ mod tests {
         assert!(addresses.of(2).is_none() && !addresses.find(2, "b:1"), "no member has this id");
         addresses.agree(2, "a:1");
         assert!(addresses.find(2, "b:1") && !addresses.find(2, "b:1"));
+
         let version = addresses.version();
         addresses.agree(2, "a:1");
         assert_eq!((addresses.of(2).as_deref(), addresses.version()), (Some("b:1"), version));
+
         addresses.agree(2, "c:1");
         assert_eq!(addresses.of(2).as_deref(), Some("c:1"));
     }
@@ -159,26 +164,27 @@ mod tests {
     async fn connection_follows_its_node() {
         let addresses = Addresses::default();
         addresses.agree(2, "127.0.0.1:1");
-        let asked = Arc::new(Mutex::new(Vec::new()));
+        let connected = Arc::new(Mutex::new(Vec::new()));
         let connect = {
-            let asked = asked.clone();
+            let connected = connected.clone();
             move |address: &str| {
-                asked.lock().push(address.to_owned());
+                connected.lock().push(address.to_owned());
                 Ok(Endpoint::from_shared(format!("http://{address}"))?.connect_lazy())
             }
         };
         let route = Route::new(2, "127.0.0.1:9", addresses.clone(), connect).unwrap();
         // Like real callers, which make each call with a clone.
-        let look = async || {
+        let poll_route = async || {
             let mut route = route.clone();
             std::future::poll_fn(|context| route.poll_ready(context)).await.unwrap();
         };
-        look().await;
+
+        poll_route().await;
         addresses.agree(3, "127.0.0.1:3");
-        look().await;
+        poll_route().await;
         addresses.find(2, "127.0.0.1:2");
-        look().await;
-        look().await;
-        assert_eq!(*asked.lock(), ["127.0.0.1:1", "127.0.0.1:2"]);
+        poll_route().await;
+        poll_route().await;
+        assert_eq!(*connected.lock(), ["127.0.0.1:1", "127.0.0.1:2"]);
     }
 }
