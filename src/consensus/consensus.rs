@@ -56,7 +56,8 @@ use crate::writes::bulk::followers::Followers;
 use crate::writes::proposer::Proposer;
 use crate::writes::version::ClusterVersion;
 
-/// The interval at which an idle node runs a ReadIndex round, which keeps the staleness bound of its reads low.
+/// The interval at which an idle node runs a ReadIndex round, which keeps the staleness bound of
+/// its reads low.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Timeout for Raft to stop.
@@ -96,8 +97,8 @@ pub enum StartError {
     Raft(Box<RaftError<TypeConfig, openraft::ConfigError>>),
 }
 
-/// A running member of a cluster. It dereferences to its [`Context`], and its fields are the handles for acting on
-/// the cluster.
+/// A running member of a cluster. It dereferences to its [`Context`], and its fields are the
+/// handles for acting on the cluster.
 pub struct Consensus {
     pub context: Arc<Context>,
     pub reader: Reader,
@@ -185,8 +186,8 @@ impl Consensus {
         Self { context, reader, writer, membership, version, verifier, inbound, stalls, timers, stopped }
     }
 
-    /// Ends heartbeats and elections. Call it before the peer listeners close, because openraft logs a failed
-    /// heartbeat as an error.
+    /// Ends heartbeats and elections. Call it before the peer listeners close, because openraft
+    /// logs a failed heartbeat as an error.
     pub async fn stop_timers(&self) {
         self.timers.stop().await;
     }
@@ -233,6 +234,7 @@ async fn start_raft(config: &NodeConfig, setup: Setup) -> Result<(Arc<Context>, 
         lineage,
         received_commit: Arc::default(),
     };
+
     let replication = Replication {
         state: state.clone(),
         history: history.clone(),
@@ -277,13 +279,14 @@ async fn start_raft(config: &NodeConfig, setup: Setup) -> Result<(Arc<Context>, 
     Ok((Arc::new(context), replication))
 }
 
-/// Runs as long as the member exists. Refreshes its staleness bound, updates its metrics, declares a fault if Raft
-/// has stopped, and stops the member after any fault.
+/// Runs as long as the member exists. Refreshes its staleness bound, updates its metrics, declares
+/// a fault if Raft has stopped, and stops the member after any fault.
 async fn supervise(consensus: Weak<Consensus>, fault: Fault) {
     let mut tick = tokio::time::interval(REFRESH_INTERVAL);
     tick.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut known_leader = None;
     let mut presence = Presence::default();
+
     loop {
         tokio::select! {
             _ = tick.tick() => {}
@@ -302,7 +305,8 @@ async fn supervise(consensus: Weak<Consensus>, fault: Fault) {
             if consensus.stopping.is_cancelled() {
                 return;
             }
-            // Prefer the log store's error, which is the root cause. openraft may only have seen a consequence of it.
+            // Prefer the log store's error, which is the root cause. openraft may only have seen a
+            // consequence of it.
             fault.declare(consensus.log.failed().unwrap_or_else(|| fatal_reason(fatal)));
             continue;
         }
@@ -318,7 +322,8 @@ async fn supervise(consensus: Weak<Consensus>, fault: Fault) {
         }
         presence.look(&consensus);
 
-        // This shares the ReadIndex rounds of reads, so it adds two rounds a second on an idle node and none on a busy one.
+        // This shares the ReadIndex rounds of reads, so it adds two rounds a second on an idle node
+        // and none on a busy one.
         let barrier = consensus.reader.barrier.clone();
         drop(consensus);
         tokio::select! {
@@ -328,14 +333,14 @@ async fn supervise(consensus: Weak<Consensus>, fault: Fault) {
     }
 }
 
-/// Explains to operators why Raft has stopped. A storage error is passed on unchanged, because its message already says what
-/// happened, what is safe and what to do.
+/// Explains to operators why Raft has stopped. A storage error is passed on unchanged, because its
+/// message already says what happened, what is safe and what to do.
 fn fatal_reason(fatal: &Fatal<TypeConfig>) -> String {
-    let by_the_store = match fatal {
+    let storage_error = match fatal {
         Fatal::StorageError(error) => error.source().map(ToString::to_string),
         Fatal::Panicked | Fatal::Stopped => None,
     };
-    by_the_store.unwrap_or_else(|| {
+    storage_error.unwrap_or_else(|| {
         format!("{fatal}. Its acknowledged writes are on the other nodes. Check its disk, then restart it.")
     })
 }

@@ -32,6 +32,7 @@ impl SoleVoter {
         let name = "one".to_owned();
         let member =
             Member { node_id: 1, name: name.clone(), role: NodeRole::Central.into(), ..Member::default() };
+
         let setup = Setup {
             identity: Identity { cluster_id: "cluster".to_owned(), node_id: 1, name },
             member: member.clone(),

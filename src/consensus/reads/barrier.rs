@@ -1,19 +1,23 @@
 //! The read barrier, which makes local reads linearizable on every node.
 //!
-//! Reads are batched into *ReadIndex rounds*. A round obtains a *read index* and has a quorum confirm it. The read index is a log
-//! position that covers every write acknowledged before the round began. Once this node has applied the log up to that position,
-//! all reads of the round are served from the local database. Leases are never used.
+//! Reads are batched into *ReadIndex rounds*. A round obtains a *read index* and has a quorum
+//! confirm it. The read index is a log position that covers every write acknowledged before the
+//! round began. Once this node has applied the log up to that position, all reads of the round are
+//! served from the local database. Leases are never used.
 //!
-//! A read index is a whole log id. A node that has applied a different entry at that position stops serving (`history.rs`).
+//! A read index is a whole log id. A node that has applied a different entry at that position stops
+//! serving (`engine::history`).
 //!
-//! `leadership.rs` implements a round on the leader, and `quorum_read.rs` implements it on followers and learners.
+//! `leadership.rs` implements a round on the leader, and `quorum_read.rs` implements it on
+//! followers and learners.
 //!
-//! Normally one round is in flight at a time. A read that arrives during a round joins the next round, because the index of the
-//! current round may predate a write that was acknowledged before the read arrived. A failed round is retried, and a late
-//! response to the failed round is never used.
+//! Normally one round is in flight at a time. A read that arrives during a round joins the next
+//! round, because the index of the current round may predate a write that was acknowledged before
+//! the read arrived. A failed round is retried, and a late response to the failed round is never
+//! used.
 //!
-//! If the voters are far away, rounds overlap: the next round starts once the current round has lasted for [`PIPELINE_AFTER`]. A
-//! read then takes one round trip instead of up to two.
+//! If the voters are far away, rounds overlap: the next round starts once the current round has
+//! lasted for [`PIPELINE_AFTER`]. A read then takes one round trip instead of up to two.
 //!
 //! The same rounds also bound the staleness of the local database: see `age.rs`.
 
@@ -40,11 +44,12 @@ use crate::reads::leadership::Confirmations;
 use crate::reads::read_index::{PIPELINE_AFTER, RETRY_DELAY};
 use dancu_store::storage::state::StateStore;
 
-/// Maximum number of rounds in flight. At one round per [`PIPELINE_AFTER`], this is enough for a round trip of 300 ms.
+/// Maximum number of rounds in flight. At one round per [`PIPELINE_AFTER`], this is enough for a
+/// round trip of 300 ms.
 const MAX_PIPELINED: usize = 32;
 
-/// Maximum number of reads queued for the next round. Further reads wait for a slot until their own deadlines. Without a limit,
-/// reads with short deadlines would pile up during a slow round.
+/// Maximum number of reads queued for the next round. Further reads wait for a slot until their own
+/// deadlines. Without a limit, reads with short deadlines would pile up during a slow round.
 const MAX_QUEUED_READS: usize = 1024;
 
 /// A read waiting for a round.
@@ -64,29 +69,33 @@ impl Barrier {
     /// Starts the task that runs the rounds; it ends when the last handle is dropped.
     pub fn start(rounds: Arc<Rounds>) -> Self {
         let (arrivals, waiting) = mpsc::channel(MAX_QUEUED_READS);
-        let (state, confirmed) = (rounds.context.state.clone(), Arc::new(Mutex::default()));
+        let state = rounds.context.state.clone();
+        let confirmed = Arc::new(Mutex::default());
         let task = tokio::spawn(run(rounds, waiting, confirmed.clone())).abort_handle();
         Self { arrivals, task, state, confirmed, started: Moment::now() }
     }
 
-    /// Stops the task. Once this returns, no round sends any more requests to Raft, and waiting reads have failed. Call it before
-    /// Raft stops, because Raft reports later requests as errors.
+    /// Stops the task. Once this returns, no round sends any more requests to Raft, and waiting
+    /// reads have failed. Call it before Raft stops, because Raft reports later requests as errors.
     pub async fn stop(&self) {
         self.task.abort();
         // The task owns the receiver.
         self.arrivals.closed().await;
     }
 
-    /// Returns true once the local state has every write that was acknowledged before this call. Returns false if `deadline`
-    /// passes or the node stops first.
+    /// Returns true once the local state has every write that was acknowledged before this call.
+    /// Returns false if `deadline` passes or the node stops first.
     pub async fn pass(&self, deadline: Instant) -> bool {
         let pass = async {
             loop {
-                let (unproven, (waiter, passed)) = (self.state.watch().borrow().unproven, oneshot::channel());
+                let unproven = self.state.watch().borrow().unproven;
+                let (waiter, passed) = oneshot::channel();
                 if self.arrivals.send(waiter).await.is_err() || passed.await.is_err() {
                     return false;
                 }
-                // If `unproven` has changed, the state may have diverged after the round compared it, so run another round.
+
+                // If `unproven` has changed, the state may have diverged after the round compared
+                // it, so run another round.
                 if self.state.watch().borrow().unproven == unproven {
                     return true;
                 }
@@ -95,12 +104,12 @@ impl Barrier {
         tokio::time::timeout_at(deadline, pass).await.unwrap_or(false)
     }
 
-    /// For how long no round has confirmed the local state.
+    /// The time since a round last confirmed the local state.
     pub fn unconfirmed_for(&self) -> Duration {
         self.age().unwrap_or_else(|| self.started.elapsed())
     }
 
-    /// For how long no round has succeeded, whether or not the local state has caught up with it.
+    /// The time since a round last succeeded, whether or not the local state has caught up with it.
     pub fn cut_off_for(&self) -> Duration {
         self.confirmed.lock().last_success().unwrap_or(self.started).elapsed()
     }
@@ -122,25 +131,32 @@ async fn run(
     let stopped = CancellationToken::new();
     let _stop_with_this_task = stopped.clone().drop_guard();
     let mut in_flight = FuturesUnordered::new();
-    let (mut waiters, mut last) = (Vec::new(), Instant::now());
+    let mut waiters = Vec::new();
+    let mut last_start = Instant::now();
+
     loop {
-        while !in_flight.is_empty() && (last.elapsed() < PIPELINE_AFTER || in_flight.len() == MAX_PIPELINED) {
+        while !in_flight.is_empty()
+            && (last_start.elapsed() < PIPELINE_AFTER || in_flight.len() == MAX_PIPELINED)
+        {
             tokio::select! {
                 biased;
-                Some(refused) = in_flight.next() => waiters.extend(refused),
-                () = tokio::time::sleep_until(last + PIPELINE_AFTER), if in_flight.len() < MAX_PIPELINED => {}
+                Some(to_retry) = in_flight.next() => waiters.extend(to_retry),
+                () = tokio::time::sleep_until(last_start + PIPELINE_AFTER),
+                    if in_flight.len() < MAX_PIPELINED => {}
             }
         }
+
         while waiters.is_empty() {
             tokio::select! {
                 biased;
-                Some(refused) = in_flight.next() => waiters.extend(refused),
+                Some(to_retry) = in_flight.next() => waiters.extend(to_retry),
                 first = arrivals.recv() => match first {
                     Some(first) => waiters.push(first),
                     None => return,
                 },
             }
         }
+
         // Lets other tasks that are ready join this round.
         tokio::task::yield_now().await;
         // Only reads that arrived before the round starts may use its result.
@@ -148,8 +164,9 @@ async fn run(
             waiters.push(waiter);
         }
         waiters.retain(|waiter| !waiter.is_closed());
+
         if !waiters.is_empty() {
-            last = Instant::now();
+            last_start = Instant::now();
             in_flight.push(attempt(&rounds, &voters, &confirmed, &stopped, std::mem::take(&mut waiters)));
         }
     }
@@ -164,21 +181,26 @@ async fn attempt(
     mut waiters: Vec<Waiter>,
 ) -> Vec<Waiter> {
     let context = &rounds.context;
-    let (started, unproven) = (Moment::now(), context.unproven());
+    let started = Moment::now();
+    let unproven = context.unproven();
     let Some(id) = rounds.confirm(voters).await else {
         context.leader_changed(RETRY_DELAY).await;
         return waiters;
     };
+
     #[cfg(debug_assertions)]
     hooks::message(&context.history, || hooks::Message::ReadIndex(id));
     context.metrics.observe_read_round(waiters.len());
     confirmed.lock().record(id, started, unproven);
+
     if context.applied() >= Some(id.index) {
         release(context, &id, waiters);
     } else {
-        // Wait in a separate task, so that the next round can start before this index is applied. A removed node may get an index
-        // that it never receives, so the wait must end when the barrier stops.
-        let (rounds, stopped) = (rounds.clone(), stopped.clone());
+        // Wait in a separate task, so that the next round can start before this index is applied. A
+        // removed node may get an index that it never receives, so the wait must end when the
+        // barrier stops.
+        let rounds = rounds.clone();
+        let stopped = stopped.clone();
         tokio::spawn(async move {
             if stopped.run_until_cancelled(rounds.wait_applied(id.index, &mut waiters)).await == Some(true) {
                 release(&rounds.context, &id, waiters);
@@ -188,7 +210,8 @@ async fn attempt(
     Vec::new()
 }
 
-/// Lets the reads proceed, or fails them if the state has reached the index of `id` with other entries.
+/// Lets the reads proceed, or fails them if the state has reached the index of `id` with other
+/// entries.
 fn release(context: &Context, id: &LogId, waiters: Vec<Waiter>) {
     if !context.history.agrees_with_committed(id) {
         return;
@@ -200,7 +223,8 @@ fn release(context: &Context, id: &LogId, waiters: Vec<Waiter>) {
 }
 
 impl Rounds {
-    /// Waits until `index` is applied, but only while some read still needs it, so that tasks do not pile up on a hung disk.
+    /// Waits until `index` is applied, but only while some read still needs it, so that tasks do
+    /// not pile up on a hung disk.
     async fn wait_applied(&self, index: u64, waiters: &mut Vec<Waiter>) -> bool {
         let mut watch = self.context.state.watch();
         loop {
@@ -215,11 +239,13 @@ impl Rounds {
         }
     }
 
-    /// Runs one round and returns the read index, which the local state must reach before it is read.
+    /// Runs one round and returns the read index, which the local state must reach before it is
+    /// read.
     async fn confirm(&self, voters: &Confirmations) -> Option<LogId> {
         if self.context.fault.is_declared() {
             return None;
         }
+
         match self.context.leader() {
             Some(leader) if leader == *self.context.raft.node_id() => {
                 if defect::has(Defect::LocalLeaderRead) {
@@ -242,11 +268,13 @@ mod tests {
         let voter = SoleVoter::start().await;
         let context = &voter.consensus.context;
         let applied = context.state.last_applied().unwrap();
+
         for id in [applied, LogId { term: applied.term + 1, ..applied }] {
             let (waiter, passed) = oneshot::channel();
             release(context, &id, vec![waiter]);
             assert_eq!((passed.await.is_ok(), context.in_service().is_ok()), (id == applied, id == applied));
         }
+
         voter.consensus.stop().await;
     }
 }

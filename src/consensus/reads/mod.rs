@@ -9,9 +9,10 @@
 //! | `read_index` | the fallback for those rounds, in which a node asks only the leader |
 //! | `age` | the staleness bound of a node's state |
 //!
-//! **Grace period.** An election interrupts linearizable requests on all nodes at once. A node that reaches no quorum
-//! therefore lets calls wait for one during a grace period, which is three times `raft.election_timeout_max_ms` but
-//! at least ten seconds. From its last second on, they are rejected at once, so that the client can try another node.
+//! **Grace period.** An election interrupts linearizable requests on all nodes at once. A node that
+//! reaches no quorum therefore lets calls wait for one during a grace period, which is three times
+//! `raft.election_timeout_max_ms` but at least ten seconds. From its last second on, they are
+//! rejected at once, so that the client can try another node.
 
 pub mod age;
 mod barrier;
@@ -36,7 +37,8 @@ use crate::peers::ROUND_TIMEOUT;
 /// The minimum grace period.
 const MIN_GRACE: Duration = Duration::from_secs(10);
 
-/// Calls stop waiting for a quorum this long before the grace period ends, so that their retries finish within it.
+/// Calls stop waiting for a quorum this long before the grace period ends, so that their retries
+/// finish within it.
 const RETRY_TIME: Duration = Duration::from_secs(1);
 
 /// Runs ReadIndex rounds, and responds to those of other nodes.
@@ -80,31 +82,34 @@ impl Reader {
         self.grace
     }
 
-    /// Returns the committed entry that a read on the node `from`, which holds `vote`, must wait for. `None` unless this node is
-    /// the leader and a quorum confirms that in time.
+    /// Returns the committed entry that a read on the node `from`, which holds `vote`, must wait
+    /// for. `None` unless this node is the leader and a quorum confirms that in time.
     pub(crate) async fn read_index(&self, from: u64, vote: Option<&Vote>) -> Option<LogId> {
         self.context.in_service().ok()?;
         let claim = self.rounds.leader_claim()?;
+
         let me = self.context.identity.node_id;
-        let two = |voter: &u64| *voter == me || *voter == from;
-        if claim.is_confirmed_by(vote) && self.context.is_majority(two) {
+        let is_me_or_caller = |voter: &u64| *voter == me || *voter == from;
+        if claim.is_confirmed_by(vote) && self.context.is_majority(is_me_or_caller) {
             return Some(claim.read_id());
         }
+
         self.context.metrics.read_index_served_total.inc();
         let passed = self.barrier.pass(Instant::now() + ROUND_TIMEOUT).await;
         if passed { self.context.state.last_applied() } else { None }
     }
 
-    /// An upper bound on the age of the local state in milliseconds; `u32::MAX` before the first ReadIndex round.
+    /// An upper bound on the age of the local state in milliseconds; `u32::MAX` before the first
+    /// ReadIndex round.
     pub fn staleness_bound_ms(&self) -> u32 {
         self.barrier.age().map_or(u32::MAX, age::in_ms)
     }
 
-    /// Checks that this node has reached a quorum recently enough to accept a write. Its state may be old, because a node that lags
-    /// can still forward.
+    /// Checks that this node has reached a quorum recently enough to accept a write. Its state may
+    /// be old, because a node that lags can still forward.
     ///
     /// # Errors
-    /// From [`RETRY_TIME`] before the end of the grace period.
+    /// Fails once no round has succeeded for the grace period less [`RETRY_TIME`].
     pub fn reaches_a_leader(&self) -> Result<(), Error> {
         if self.barrier.cut_off_for() + RETRY_TIME < self.grace {
             return Ok(());
@@ -114,11 +119,11 @@ impl Reader {
         Err(divergence.map_or_else(|| timeout_error(None), |why| not_applied(&why)))
     }
 
-    /// Until when a read that needs a quorum may wait for one. Late in the grace period, that is no later than [`RETRY_TIME`]
-    /// before its end.
+    /// The deadline until which a read may wait for a quorum. Late in the grace period, that is no
+    /// later than [`RETRY_TIME`] before its end.
     ///
     /// # Errors
-    /// From then on, until a background round succeeds.
+    /// Fails once that time has passed, until a background round succeeds.
     pub fn quorum_deadline(&self, deadline: Instant) -> Result<Instant, Error> {
         match self.grace.checked_sub(self.barrier.unconfirmed_for() + RETRY_TIME) {
             Some(left) if left > self.grace / 2 => Ok(deadline),

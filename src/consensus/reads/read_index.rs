@@ -1,10 +1,12 @@
-//! The `ReadIndex` RPC. Before a linearizable read, a follower or learner asks the leader for the *read index*, which is the log
-//! entry that it must apply first. The leader confirms its leadership with a quorum before it responds. This file also defines
-//! the timeouts for all ways of obtaining a read index.
+//! The `ReadIndex` RPC. Before a linearizable read, a follower or learner asks the leader for the
+//! *read index*, which is the log entry that it must apply first. The leader confirms its
+//! leadership with a quorum before it responds. This file also defines the timeouts for all ways of
+//! obtaining a read index.
 //!
-//! The call takes two round trips: from the caller to the leader, and from the leader to the other voters. A node therefore
-//! normally queries the voters directly (`quorum_read.rs`), and uses this call only as a fallback. The call works whenever there
-//! is a leader, even if the leader runs an earlier release or has a newer membership.
+//! The call takes two round trips: from the caller to the leader, and from the leader to the other
+//! voters. A node therefore normally queries the voters directly (`quorum_read.rs`), and uses this
+//! call only as a fallback. The call works whenever there is a leader, even if the leader runs an
+//! earlier release or has a newer membership.
 
 use std::time::Duration;
 
@@ -19,17 +21,19 @@ use crate::engine::convert;
 use crate::peers::ROUND_TIMEOUT;
 use crate::reads::Rounds;
 
-/// If a request has had no response for this long, the round trip is considered long, and the next request is pipelined.
+/// If a request has had no response for this long, the round trip is considered long, and the next
+/// request is pipelined.
 pub(crate) const PIPELINE_AFTER: Duration = Duration::from_millis(10);
 
 /// Delay before a failed round is retried. A new leader ends the delay early.
 pub(crate) const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 impl Rounds {
-    /// The hashes of this node's state, which are sent with each request. If the receiver has not applied that far yet, it
-    /// compares them the next time.
+    /// The hashes of this node's state, which are sent with each request. If the receiver has not
+    /// applied that far yet, it compares them the next time.
     pub(crate) fn hashes(&self) -> ReadIndexRequest {
-        let (point, state) = (self.context.state.latest_hash_point(), self.context.agreement.mark());
+        let point = self.context.state.latest_hash_point();
+        let state = self.context.agreement.mark();
         let newest = state.clone().unwrap_or_default();
         ReadIndexRequest {
             hash_index: point.map_or(0, |(index, _)| index),
@@ -45,6 +49,7 @@ impl Rounds {
     pub(crate) async fn ask_leader(&self, leader: u64) -> Option<LogId> {
         let member = self.context.find_member(leader)?;
         let request = ReadIndexRequest { vote: self.context.log.vote(), ..self.hashes() };
+
         match timeout(ROUND_TIMEOUT, self.context.calls.read_index(&member, request)).await {
             Ok(Ok(response)) if response.diverged => {
                 self.declare_diverged();
@@ -72,8 +77,9 @@ impl Rounds {
         );
     }
 
-    /// Records that a leader has reported an entry as committed. Raft learns of it only from that leader's own
-    /// requests, which the leader sends without delay for a waiting read (`replication::commit_piggyback`).
+    /// Records that a leader has reported an entry as committed. Raft learns of it only from that
+    /// leader's own requests, which the leader sends without delay for a waiting read
+    /// (`replication::commit_piggyback`).
     pub(crate) fn record_read_index(&self, committed: &LogId) {
         self.context.history.record_commit(committed.index);
         if defect::has(Defect::SyntheticHeartbeat) && self.context.applied() < Some(committed.index) {
@@ -81,19 +87,20 @@ impl Rounds {
         }
     }
 
-    /// The injected bug [`Defect::SyntheticHeartbeat`]. The heartbeat renews the leader's lease at this node,
-    /// which then keeps a leader in office that can no longer call anyone.
+    /// The injected bug [`Defect::SyntheticHeartbeat`]. The heartbeat renews the leader's lease at
+    /// this node, which then keeps a leader in office that can no longer call anyone.
     fn inject_heartbeat(&self, committed: &LogId) {
         let vote = Vote { term: committed.term, node_id: committed.leader_id, committed: true };
         if vote.node_id == *self.context.raft.node_id() || self.context.log.vote() != Some(vote) {
             return;
         }
+
         let heartbeat = AppendEntriesRequest {
             vote: convert::raft_vote(&vote),
             prev_log_id: None,
             entries: Vec::new(),
             leader_commit: Some(convert::raft_log_id(committed)),
         };
-        let _asked = self.context.raft.append_entries(heartbeat).now_or_never();
+        let _response = self.context.raft.append_entries(heartbeat).now_or_never();
     }
 }

@@ -1,13 +1,15 @@
-//! Raises the cluster version, which determines what the log may contain. Identifiers call the cluster version `level`: see
-//! `domain::level`.
+//! Raises the cluster version, which determines what the log may contain. Identifiers call the
+//! cluster version `level`: see `dancu_domain::level`.
 //!
-//! In its responses to the leader, each member *offers* the highest cluster version that it supports. Once all members have been
-//! offering more than the current version for `raft.raise_level_after_ms`, the leader appends an entry that raises the version.
-//! Entries that need the new version may appear only after that entry.
+//! In its responses to the leader, each member *offers* the highest cluster version that it
+//! supports. Once all members have been offering more than the current version for
+//! `raft.raise_level_after_ms`, the leader appends an entry that raises the version. Entries that
+//! need the new version may appear only after that entry.
 //!
-//! A member that does not respond blocks the upgrade, because it may come back running its previous release. Removed members do
-//! not count. An operator can postpone the upgrade with `dancu cluster upgrade --hold`, which makes a member offer only the
-//! current version (see `storage::hold`).
+//! A member that does not respond blocks the upgrade, because it may come back running its previous
+//! release. Removed members do not count. An operator can postpone the upgrade with
+//! `dancu cluster upgrade --hold`, which makes a member offer only the current version (see
+//! `dancu_store::storage::hold`).
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -41,7 +43,7 @@ pub struct ClusterVersion {
     /// Whether this node has a hold on the cluster version.
     hold: Arc<Hold>,
     /// How long all members must have offered a higher version before it is raised.
-    after: Duration,
+    raise_after: Duration,
 }
 
 async fn raise_when_ready(version: Weak<ClusterVersion>, interval: Duration) {
@@ -50,8 +52,9 @@ async fn raise_when_ready(version: Weak<ClusterVersion>, interval: Duration) {
             version.context.calls.offers.forget();
             continue;
         }
-        if let Some((level, offered_for)) = version.next()
-            && offered_for >= version.after
+
+        if let Some((level, offered_for)) = version.next_version()
+            && offered_for >= version.raise_after
             && let Err(error) = version.propose(level).await
         {
             tracing::debug!(?error, "the cluster version was not raised; it will be retried");
@@ -60,7 +63,8 @@ async fn raise_when_ready(version: Weak<ClusterVersion>, interval: Duration) {
 }
 
 impl ClusterVersion {
-    /// Starts the task that raises the cluster version while this node is the leader. It ends with the handle.
+    /// Starts the task that raises the cluster version while this node is the leader. It ends with
+    /// the handle.
     pub(crate) fn start(
         context: Arc<Context>,
         reader: Reader,
@@ -68,10 +72,10 @@ impl ClusterVersion {
         config: &NodeConfig,
     ) -> Arc<Self> {
         let hold = Arc::new(Hold::of(&config.data_dir));
-        let after = Duration::from_millis(config.raft.raise_level_after_ms);
-        let version = Arc::new(Self { context, reader, proposer, hold, after });
+        let raise_after = Duration::from_millis(config.raft.raise_level_after_ms);
+        let version = Arc::new(Self { context, reader, proposer, hold, raise_after });
 
-        let interval = (after / 10).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1);
+        let interval = (raise_after / 10).clamp(POLL_INTERVAL.0, POLL_INTERVAL.1);
         tokio::spawn(raise_when_ready(Arc::downgrade(&version), interval));
         version
     }
@@ -83,9 +87,10 @@ impl ClusterVersion {
 
     /// The cluster version as known to this node.
     pub fn status(&self) -> LevelStatus {
-        let next = if self.context.leads() { self.next() } else { None };
-        let left = |offered_for: Duration| self.after.saturating_sub(offered_for).as_millis();
-        let rises_in_ms = next.map(|(_, offered_for)| u64::try_from(left(offered_for)).unwrap_or(u64::MAX));
+        let next = if self.context.leads() { self.next_version() } else { None };
+        let ms_left = |offered_for: Duration| self.raise_after.saturating_sub(offered_for).as_millis();
+        let rises_in_ms =
+            next.map(|(_, offered_for)| u64::try_from(ms_left(offered_for)).unwrap_or(u64::MAX));
         LevelStatus {
             level: self.context.state.level(),
             lowest: LOWEST,
@@ -95,9 +100,9 @@ impl ClusterVersion {
         }
     }
 
-    /// The higher version that all members offer, and for how long they have offered it; `None` if any member does not offer one.
-    /// Only the leader receives offers.
-    fn next(&self) -> Option<(u32, Duration)> {
+    /// The higher version that all members offer, and for how long they have offered it; `None` if
+    /// any member does not offer one. Only the leader receives offers.
+    fn next_version(&self) -> Option<(u32, Duration)> {
         self.context.calls.offers.record(self.context.identity.node_id, self.offered());
         let members: Vec<u64> = self.context.members().iter().map(|(member, _)| member.node_id).collect();
         let common = self.context.calls.offers.common(&members);
@@ -111,7 +116,8 @@ impl ClusterVersion {
         below.map(|member| member.name).collect::<Vec<_>>().join(", ")
     }
 
-    /// Raises a cluster that [cannot be written to](level::is_read_only). Returns the reply to the write if a member blocks that.
+    /// Raises a cluster that [cannot be written to](level::is_read_only). Returns the reply to the
+    /// write if a member blocks that.
     pub(crate) async fn raise_for_write(
         &self,
         deadline: tokio::time::Instant,
@@ -119,17 +125,19 @@ impl ClusterVersion {
         if !self.context.leads() {
             return Err(ProposeError::NotLeader(None));
         }
-        if let Some((next, _)) = self.next().filter(|(next, _)| !level::is_read_only(*next)) {
+
+        if let Some((next, _)) = self.next_version().filter(|(next, _)| !level::is_read_only(*next)) {
             // The write itself has not been proposed, so it can be retried.
             let raised = tokio::time::timeout_at(deadline, self.propose(next)).await;
             return if matches!(raised, Ok(Ok(()))) { Ok(None) } else { Err(ProposeError::NotLeader(None)) };
         }
-        let why = reject(
+
+        let rejection = reject(
             ErrorReason::ClusterState,
             "",
             api::WriteUpgradeBlocked { nodes: self.members_below(level::FACTS) },
         );
-        let blocked = Reply { reply: Some(reply::Reply::Rejected(why)), revision: 0 };
+        let blocked = Reply { reply: Some(reply::Reply::Rejected(rejection)), revision: 0 };
         Ok(level::is_read_only(self.context.state.level()).then_some(blocked))
     }
 
@@ -140,6 +148,7 @@ impl ClusterVersion {
         let proposed = self.proposer.propose_own(None::<Op>).await;
         self.context.calls.offers.raise_to(0);
         proposed?;
+
         let added = level::added(level);
         tracing::info!(
             level,
@@ -149,30 +158,33 @@ impl ClusterVersion {
         Ok(())
     }
 
-    /// Releases all holds and immediately raises the cluster version to the highest that all members offer. Returns the resulting
-    /// version. Leader only.
+    /// Releases all holds and immediately raises the cluster version to the highest that all
+    /// members offer. Returns the resulting version. Leader only.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] with the members that block the upgrade; [`Error::NotReady`] if this node is no longer the leader.
+    /// - [`Error::ClusterState`] with the members that block the upgrade.
+    /// - [`Error::NotReady`] if this node is no longer the leader.
     pub async fn raise(&self) -> Result<u32, Error> {
         self.hold(false).await?;
-        let asked = self.context.others().map(|(member, _)| async move {
+        let requests = self.context.others().map(|(member, _)| async move {
             match self.context.calls.hold_level(&member, false).await {
                 Ok(highest) => self.context.calls.offers.record(member.node_id, highest),
                 Err(status) => tracing::debug!(node_id = member.node_id, %status, "a member could not release its hold on the cluster version"),
             }
         });
-        join_all(asked).await;
+        join_all(requests).await;
+
         let level = self.context.state.level();
         if level >= HIGHEST {
             return Ok(level);
         }
-        let Some((next, _)) = self.next() else {
+        let Some((next, _)) = self.next_version() else {
             return Err(Error::ClusterState(format!(
                 "the cluster version stays {level}: {} must run this release and respond; `dancu cluster upgrade` says more",
                 self.members_below(level + 1)
             )));
         };
+
         match self.propose(next).await {
             Ok(()) => Ok(next),
             Err(ProposeError::NotLeader(_)) => Err(Error::NotReady("this node is not the leader".to_owned())),
@@ -180,7 +192,8 @@ impl ClusterVersion {
         }
     }
 
-    /// Sets or releases this node's hold on the cluster version. Returns the version that the node now offers.
+    /// Sets or releases this node's hold on the cluster version. Returns the version that the node
+    /// now offers.
     ///
     /// # Errors
     /// [`Error::Fault`] when the setting cannot be written to disk.
@@ -190,18 +203,18 @@ impl ClusterVersion {
         Ok(self.offered())
     }
 
-    /// Sets the hold on all reachable members, starting with this node. One hold is sufficient, but the others keep it in force
-    /// if that member is removed.
+    /// Sets the hold on all reachable members, starting with this node. One hold is sufficient, but
+    /// the others keep it in force if that member is removed.
     ///
     /// # Errors
-    /// As [`ClusterVersion::hold`], for this node.
+    /// [`Error::Fault`] if this node cannot write its own hold to disk.
     pub async fn hold_everywhere(&self) -> Result<HoldLevelResponse, Error> {
         self.hold(true).await?;
-        let asked = self.context.others().map(|(member, _)| async move {
+        let requests = self.context.others().map(|(member, _)| async move {
             let held = self.context.calls.hold_level(&member, true).await;
             held.err().map(|_| member.name)
         });
-        let not_reached = join_all(asked).await.into_iter().flatten().collect();
+        let not_reached = join_all(requests).await.into_iter().flatten().collect();
         Ok(HoldLevelResponse { level: self.context.state.level(), not_reached })
     }
 
@@ -209,11 +222,12 @@ impl ClusterVersion {
     ///
     /// # Errors
     /// [`Error::ClusterState`] if it does not.
-    pub fn check_supported_by(&self, answer: &AdoptResponse, name: &str) -> Result<(), Error> {
+    pub fn check_supported_by(&self, response: &AdoptResponse, name: &str) -> Result<(), Error> {
         let level = self.context.state.level();
-        // Releases that do not report their versions predate log entries that carry decided rows (`CHANGES`).
-        let (lowest, highest) =
-            (answer.lowest_level.unwrap_or(0), answer.highest_level.unwrap_or(CHANGES - 1));
+        // Releases that do not report their versions predate log entries that carry decided rows
+        // (`CHANGES`).
+        let lowest = response.lowest_level.unwrap_or(0);
+        let highest = response.highest_level.unwrap_or(CHANGES - 1);
         if (lowest..=highest).contains(&level) {
             return Ok(());
         }
@@ -223,19 +237,23 @@ impl ClusterVersion {
         )))
     }
 
-    /// Checks that the cluster version allows a command. An earlier release would drop the fields that it does not know.
+    /// Checks that the cluster version allows a command. An earlier release would drop the fields
+    /// that it does not know.
     ///
     /// # Errors
-    /// [`Error::ClusterState`] if the cluster version is too low; [`Error::NoQuorum`] if the version cannot be confirmed.
+    /// - [`Error::ClusterState`] if the cluster version is too low.
+    /// - [`Error::NoQuorum`] if the version cannot be confirmed.
     pub async fn check_allows(&self, command: &Command, deadline: tokio::time::Instant) -> Result<(), Error> {
         if self.context.state.level() == level::HIGHEST {
             return Ok(());
         }
+
         let needed = level::needed(command);
         if needed > self.context.state.level() {
             // This node may lag behind.
             self.reader.pass(deadline).await?;
         }
+
         // A leader of this release raises the version for such a write.
         let raises = level::is_read_only(self.context.state.level())
             && needed <= level::FACTS

@@ -1,8 +1,10 @@
-//! A model of Raft without time, disks or messages. It tests the two proofs in [`super`] that follower reads are linearizable.
+//! A model of Raft without time, disks or messages. It tests the two proofs in [`super`] that
+//! follower reads are linearizable.
 //!
-//! Each run (a *history*) is a random sequence of elections, replication, commits, changes of voters and restarts. Random nodes
-//! read during the run, and the voters' responses to a read arrive one by one at arbitrary moments. Every read must see
-//! everything that any node had applied when the read began.
+//! Each run (a *history*) is a random sequence of elections, replication, commits, changes of
+//! voters and restarts. Random nodes read during the run, and the voters' responses to a read
+//! arrive one by one at arbitrary moments. Every read must see everything that any node had applied
+//! when the read began.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -41,7 +43,6 @@ struct Node {
 
 impl Node {
     fn new(id: u64, first: Entry) -> Self {
-        let (advertised, matched) = <(AdvertisedCommit, BTreeMap<_, _>)>::default();
         Self {
             id,
             vote: (0, 0),
@@ -49,8 +50,8 @@ impl Node {
             committed: 0,
             applied: 0,
             leads: false,
-            advertised,
-            matched,
+            advertised: AdvertisedCommit::default(),
+            matched: BTreeMap::new(),
         }
     }
 
@@ -120,7 +121,7 @@ impl Model {
         Self { random: ChaCha8Rng::seed_from_u64(seed), nodes, committed: vec![first.0], side: 0 }
     }
 
-    fn any(&mut self) -> usize {
+    fn random_node(&mut self) -> usize {
         self.random.random_range(0..self.nodes.len())
     }
 
@@ -129,24 +130,26 @@ impl Model {
     }
 
     fn step(&mut self) {
-        let node = self.any();
+        let node = self.random_node();
         match self.random.random_range(0..1000) {
             0..7 => self.elect(node),
             7..8 => {
                 // A restarted node is not the leader, and has to relearn the commit index.
                 let node = &mut self.nodes[node];
-                (node.leads, node.committed, node.advertised) =
-                    (false, node.applied, AdvertisedCommit::default());
+                node.leads = false;
+                node.committed = node.applied;
+                node.advertised = AdvertisedCommit::default();
             }
             8..16 => self.side = self.random.random_range(0..1_usize << NODES),
             16..200 => {
-                let (applied, committed) = (self.nodes[node].applied, self.nodes[node].committed);
+                let applied = self.nodes[node].applied;
+                let committed = self.nodes[node].committed;
                 self.nodes[node].applied = self.random.random_range(applied..=committed);
             }
-            act => {
+            action => {
                 let leaders: Vec<usize> = (0..self.nodes.len()).filter(|at| self.nodes[*at].leads).collect();
                 let Some(leader) = leaders.get(node % leaders.len().max(1)).copied() else { return };
-                match act {
+                match action {
                     200..300 => self.nodes[leader].append(None),
                     300..330 => self.change_voters(leader),
                     330..450 => self.commit(leader),
@@ -161,17 +164,21 @@ impl Model {
         if !candidate.log[candidate.end()].1.1.iter().flatten().any(|id| *id == candidate.id) {
             return;
         }
-        let (vote, last) = ((candidate.vote.0 + 1, candidate.id), candidate.log[candidate.end()].0);
+
+        let vote = (candidate.vote.0 + 1, candidate.id);
+        let last = candidate.log[candidate.end()].0;
         let mut granted = Vec::new();
         let connected: Vec<bool> =
             (0..self.nodes.len()).map(|voter| self.are_connected(node, voter)).collect();
         for (voter, _) in self.nodes.iter_mut().zip(connected).filter(|(_, connected)| *connected) {
             let agrees = voter.vote < vote && Node::rank(&voter.log[voter.end()].0) <= Node::rank(&last);
             if agrees {
-                (voter.vote, voter.leads) = (vote, false);
+                voter.vote = vote;
+                voter.leads = false;
                 granted.push(voter.id);
             }
         }
+
         let candidate = &mut self.nodes[node];
         if candidate.has_majority(|id| granted.contains(&id)) {
             candidate.leads = true;
@@ -185,23 +192,28 @@ impl Model {
         if leader == to || !self.are_connected(leader, to) {
             return;
         }
-        let (vote, committed, end) =
-            (self.nodes[leader].vote, self.nodes[leader].committed, self.nodes[leader].end());
+        let vote = self.nodes[leader].vote;
+        let committed = self.nodes[leader].committed;
+        let end = self.nodes[leader].end();
         if self.nodes[to].vote > vote {
             return;
         }
+
         let upto = self.random.random_range(committed..=end);
         let log = std::mem::take(&mut self.nodes[leader].log);
         let follower = &mut self.nodes[to];
-        (follower.vote, follower.leads) = (vote, false);
+        follower.vote = vote;
+        follower.leads = false;
+
         let known = follower.committed.min(committed);
         let pairs = follower.log.iter().zip(&log).skip(known);
-        let alike = known + pairs.take_while(|(one, other)| one.0 == other.0).count();
-        if upto >= alike {
-            follower.log.truncate(alike);
-            follower.log.extend_from_slice(&log[alike..=upto]);
+        let common = known + pairs.take_while(|(one, other)| one.0 == other.0).count();
+        if upto >= common {
+            follower.log.truncate(common);
+            follower.log.extend_from_slice(&log[common..=upto]);
         }
         follower.committed = follower.committed.max(committed);
+
         let id = follower.id;
         self.nodes[leader].log = log;
         self.nodes[leader].advertised.record(Some(committed as u64));
@@ -211,12 +223,14 @@ impl Model {
 
     fn commit(&mut self, node: usize) {
         let leader = &mut self.nodes[node];
-        let has = |at: usize| {
+        let is_on_quorum = |at: usize| {
             leader.has_majority(|id| id == leader.id || leader.matched.get(&id).is_some_and(|end| *end >= at))
         };
         let is_own = |at: &usize| (leader.log[*at].0.term, leader.log[*at].0.leader_id) == leader.vote;
-        let newest = (leader.committed + 1..leader.log.len()).rev().filter(is_own).find(|at| has(*at));
+        let newest =
+            (leader.committed + 1..leader.log.len()).rev().filter(is_own).find(|at| is_on_quorum(*at));
         let Some(newest) = newest else { return };
+
         let before = std::mem::replace(&mut leader.committed, newest);
         for (at, (id, _)) in leader.log.iter().enumerate().take(newest + 1).skip(before) {
             match self.committed.get(at) {
@@ -228,31 +242,37 @@ impl Model {
 
     /// Starts a change to a random set of voters, or completes the change in progress.
     fn change_voters(&mut self, node: usize) {
-        let (many, first) = (self.random.random_range(1..=3_u64), self.random.random_range(0..NODES));
+        let count = self.random.random_range(1..=3_u64);
+        let first = self.random.random_range(0..NODES);
         let leader = &mut self.nodes[node];
         let (at, sets) = &*leader.log[leader.end()].1;
         if *at > leader.committed {
             return;
         }
+
         let next = match &sets[..] {
             [_, after] => vec![after.clone()],
-            _ => vec![sets[0].clone(), (first..first + many).map(|id| id % NODES + 1).collect()],
+            _ => vec![sets[0].clone(), (first..first + count).map(|id| id % NODES + 1).collect()],
         };
         leader.append(Some(next));
     }
 
-    /// Reads on a random node, using only the proof by votes or only the proof by logs. Returns true if the proof succeeded.
+    /// Reads on a random node, using only the proof by votes or only the proof by logs. Returns
+    /// true if the proof succeeded.
     fn read(&mut self, by_votes: bool) -> bool {
-        let reader = self.any();
+        let reader = self.random_node();
         let needed = self.nodes.iter().map(|node| node.applied).max().unwrap_or_default();
         let mut answers = Answers(BTreeMap::from([(self.nodes[reader].id, self.nodes[reader].counted())]));
+
         for _ in 0..12 {
             (0..self.random.random_range(0..16)).for_each(|_| self.step());
-            let answering = self.any();
-            let node = &self.nodes[answering];
+            let responder = self.random_node();
+            let node = &self.nodes[responder];
             answers.0.entry(node.id).or_insert_with(|| node.counted());
+
             let node = &self.nodes[reader];
-            let (applied, membership) = (node.log[node.applied].0, node.membership(node.applied));
+            let applied = node.log[node.applied].0;
+            let membership = node.membership(node.applied);
             let seen = match by_votes {
                 true => answers.read_index(&membership).map(|id| id.index),
                 false => {
@@ -281,11 +301,13 @@ fn reads_see_everything_that_any_node_had_applied() {
             proven[usize::from(by_votes)] += u64::from(model.read(by_votes));
         }
     }
+
     let [by_logs, by_votes] = proven;
     assert!(by_votes > HISTORIES / 5 && by_logs > HISTORIES, "{by_votes} by votes, {by_logs} by logs");
 }
 
-/// Two replicas of a lost cluster have joined the recovered one, and know neither its voters nor its entries yet.
+/// Two replicas of a lost cluster have joined the recovered one, and know neither its voters nor
+/// its entries yet.
 #[test]
 #[ignore = "slow"]
 fn former_voters_are_no_quorum_of_the_recovered_cluster() {
@@ -294,6 +316,7 @@ fn former_voters_are_no_quorum_of_the_recovered_cluster() {
     let end = replica.log[1].0;
     let answers = Answers(BTreeMap::from([(1, replica.counted()), (3, replica.counted())]));
     let lineage = Lineage { forks: vec![Fork { last: Some(end), ..Fork::default() }] };
+
     assert!(!answers.all_end_by(&end, &replica.membership(1), &lineage));
     assert!(answers.all_end_by(&end, &replica.membership(1), &Lineage::default()), "in the former cluster");
 }
@@ -302,14 +325,18 @@ fn former_voters_are_no_quorum_of_the_recovered_cluster() {
 #[ignore = "slow"]
 fn leader_of_an_earlier_version_or_with_other_voters_counts_the_votes() {
     let mut leader = Node::new(1, (LogId::default(), Rc::new((0, vec![vec![1, 2, 3]]))));
-    (leader.vote, leader.leads) = ((1, 1), true);
+    leader.vote = (1, 1);
+    leader.leads = true;
     leader.append(None);
     leader.applied = 1;
+
     let answer = leader.answer();
     assert!(!leader_must_count(&answer, Some(LogId::default())));
     assert!(leader_must_count(&answer, Some(LogId { index: 7, ..LogId::default() })), "another membership");
+
     let earlier = ConfirmResponse { vote: answer.vote, clock_ms: 1, ..ConfirmResponse::default() };
     assert!(leader_must_count(&earlier, Some(LogId::default())));
+
     leader.leads = false;
     assert!(!leader_must_count(&leader.answer(), None), "without a leader the others decide");
 }

@@ -1,10 +1,11 @@
 //! The credit for bulk work: a window of bytes that may be in flight, which agencies share fairly.
 //!
-//! The window follows the delay that the work itself meets, as in LEDBAT (RFC 6817). Whatever the bottleneck is, a CPU, a disk or a
-//! link, the window settles where the queue in front of it adds [`TARGET`], and interactive calls wait no longer than that.
+//! The window follows the delay that the work itself meets, as in LEDBAT (RFC 6817). Whatever the
+//! bottleneck is, a CPU, a disk or a link, the window settles where the queue in front of it adds
+//! [`TARGET`], and interactive calls wait no longer than that.
 //!
-//! The delay without a queue must be known for this. Every [`PROBE_INTERVAL`], the work in flight drains and one small command runs
-//! alone, as in BBR.
+//! The delay without a queue must be known for this. Every [`PROBE_INTERVAL`], the work in flight
+//! drains and one small command runs alone, as in BBR.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -18,7 +19,8 @@ use tokio::time::Instant;
 /// The delay that bulk work may add, or half of the delay without it if that is more.
 const TARGET: Duration = Duration::from_millis(40);
 
-/// The bounds of the window. The smallest part of an import takes about 30 ms on a link of 1 Mbit/s.
+/// The bounds of the window. The smallest part of an import takes about 30 ms on a link of
+/// 1 Mbit/s.
 const MIN_WINDOW: usize = 16 << 10;
 const MAX_WINDOW: usize = 4 << 20;
 
@@ -27,7 +29,7 @@ const MIN_BACKLOG: usize = 256 << 10;
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// After a pause of this length, the window proves nothing any more.
+/// After a pause of this length, the measured window is outdated and is reset.
 const IDLE: Duration = Duration::from_secs(1);
 
 /// How much credit a command needs.
@@ -51,14 +53,15 @@ struct State {
     /// The largest part that the leader wants from this node, and when it said so.
     leaders_part: Option<(usize, Instant)>,
     /// The shortest delay since the last probe.
-    base: Duration,
-    probed: Option<Instant>,
+    base_delay: Duration,
+    last_probe: Option<Instant>,
     is_probing: bool,
     last_release: Instant,
     /// The number of commands that have succeeded.
     successes: u64,
     agencies: BTreeMap<String, Agency>,
-    /// The virtual time of start-time fair queuing: what the last chosen agency had been served before.
+    /// The virtual time of start-time fair queuing: what the last chosen agency had been served
+    /// before.
     clock: u64,
 }
 
@@ -75,7 +78,8 @@ pub struct Grant {
     credit: Credit,
     weight: usize,
     since: Instant,
-    /// False if most of the window was unused, so that a short delay does not prove that it may grow.
+    /// False if most of the window was unused, so that a short delay does not prove that it may
+    /// grow.
     may_grow: bool,
     is_probe: bool,
     has_succeeded: AtomicBool,
@@ -106,8 +110,8 @@ impl Default for Credit {
             window: MIN_WINDOW,
             in_flight: 0,
             leaders_part: None,
-            base: Duration::MAX,
-            probed: None,
+            base_delay: Duration::MAX,
+            last_probe: None,
             is_probing: false,
             last_release: Instant::now(),
             successes: 0,
@@ -124,7 +128,7 @@ impl Credit {
         async {
             Arc::new(match granted {
                 Ok(grant) => grant,
-                Err(later) => match later.await {
+                Err(receiver) => match receiver.await {
                     Ok(grant) => grant,
                     // A sender is dropped only after its receiver.
                     Err(_) => std::future::pending().await,
@@ -183,7 +187,7 @@ impl State {
     }
 
     fn is_probe_due(&self) -> bool {
-        self.probed.is_none_or(|probed| probed.elapsed() > PROBE_INTERVAL)
+        self.last_probe.is_none_or(|at| at.elapsed() > PROBE_INTERVAL)
     }
 
     /// Nobody is waiting while this is true.
@@ -194,7 +198,7 @@ impl State {
     /// The largest part, and the window.
     fn limits(&self) -> (usize, usize) {
         let window = if self.is_probe_due() { MIN_WINDOW } else { self.window };
-        let leaders_part = self.leaders_part.filter(|(_, said)| said.elapsed() < PROBE_INTERVAL);
+        let leaders_part = self.leaders_part.filter(|(_, at)| at.elapsed() < PROBE_INTERVAL);
         ((window / 2).min(leaders_part.map_or(window, |(part, _)| part)), window)
     }
 
@@ -206,18 +210,24 @@ impl State {
         demand: Demand,
     ) -> Result<Grant, oneshot::Receiver<Grant>> {
         if self.is_idle() {
-            (self.window, self.probed) = (MIN_WINDOW, None);
+            self.window = MIN_WINDOW;
+            self.last_probe = None;
         }
-        let (has_room, weight, clock) = (self.has_room(), demand.within(self.limits()), self.clock);
+
+        let has_room = self.has_room();
+        let weight = demand.within(self.limits());
+        let clock = self.clock;
         let agency = match self.agencies.get_mut(agency_id) {
             Some(agency) => agency,
             None => self.agencies.entry(agency_id.to_owned()).or_default(),
         };
         agency.served = agency.served.max(clock);
+
         if has_room {
             self.clock = agency.serve(weight);
             return Ok(self.grant(credit, weight));
         }
+
         let (sender, receiver) = oneshot::channel();
         agency.backlog += demand.weight();
         agency.waiting.push_back((demand, sender));
@@ -234,6 +244,7 @@ impl State {
         if !self.has_room() {
             return None;
         }
+
         let limits = self.limits();
         let waiting = self.agencies.values_mut().filter(|agency| !agency.waiting.is_empty());
         let agency = waiting.min_by_key(|agency| agency.served)?;
@@ -246,7 +257,9 @@ impl State {
     fn grant(&mut self, credit: &Credit, weight: usize) -> Grant {
         self.in_flight += weight;
         self.is_probing = self.is_probe_due();
-        let (may_grow, is_probe) = (self.in_flight >= self.window / 4, self.is_probing);
+
+        let may_grow = self.in_flight >= self.window / 4;
+        let is_probe = self.is_probing;
         Grant {
             credit: credit.clone(),
             weight,
@@ -259,20 +272,26 @@ impl State {
 
     fn release(&mut self, grant: &Grant) {
         let now = Instant::now();
-        (self.in_flight, self.last_release) = (self.in_flight - grant.weight, now);
+        self.in_flight -= grant.weight;
+        self.last_release = now;
         self.is_probing &= !grant.is_probe;
+
         // The duration of a failure says nothing about the queue.
         if !grant.has_succeeded.load(Ordering::Relaxed) {
             return;
         }
         self.successes += 1;
+
         let delay = (now - grant.since).max(Duration::from_micros(1));
         if grant.is_probe {
-            (self.base, self.probed) = (delay, Some(now));
+            self.base_delay = delay;
+            self.last_probe = Some(now);
         }
-        self.base = self.base.min(delay);
-        // A whole window of such results moves it halfway to the size that would have met the target.
-        let ratio = (self.base + TARGET.max(self.base / 2)).div_duration_f64(delay);
+        self.base_delay = self.base_delay.min(delay);
+
+        // A whole window of such results moves the window halfway to the size that would have met
+        // the target.
+        let ratio = (self.base_delay + TARGET.max(self.base_delay / 2)).div_duration_f64(delay);
         let step = grant.weight as f64 * (ratio.min(if grant.may_grow { 3.0 } else { 1.0 }) - 1.0) / 2.0;
         let window = (self.window as f64 + step) as usize;
         self.window = window.max(self.window / 2).clamp(MIN_WINDOW, MAX_WINDOW);
@@ -334,20 +353,23 @@ mod tests {
                 let mut sent = 0;
                 while begun.elapsed().as_secs() < SECONDS {
                     let grant = credit.acquire(agency_id, demand).await;
-                    let (now, takes) = (Instant::now(), grant.weight() as f64 / self.bytes_per_second);
+                    let now = Instant::now();
+                    let seconds = grant.weight() as f64 / self.bytes_per_second;
                     let arrives = {
                         let (free, longest) = &mut *self.queue.lock();
-                        *free = now.max(*free) + Duration::from_secs_f64(takes);
+                        *free = now.max(*free) + Duration::from_secs_f64(seconds);
                         *longest =
                             (*free - now).max(if begun.elapsed() > IDLE { *longest } else { Duration::ZERO });
                         *free
                     };
+
                     sleep_until(arrives + self.round_trip).await;
                     grant.succeed();
                     sent += if begun.elapsed().as_secs() < SECONDS { grant.weight() } else { 0 };
                 }
                 sent
             };
+
             let sent: usize = join_all((0..callers).map(caller)).await.into_iter().sum();
             sent as f64 / self.bytes_per_second / SECONDS as f64
         }
@@ -361,7 +383,8 @@ mod tests {
                 let used = link.send(&Credit::default(), "a", Demand::Divisible(1 << 20), 4).await;
                 let longest = link.queue.lock().1;
                 let case = format!("{bytes_per_second} B/s, {round_trip_ms} ms: {used}, {longest:?}");
-                // A part's own transmission counts as delay, and after a probe a whole window enters the queue at once.
+                // A part's own transmission counts as delay, and after a probe a whole window
+                // enters the queue at once.
                 assert!(used > 0.75 && longest < link.round_trip + 4 * TARGET, "{case}");
             }
         }
@@ -369,7 +392,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn agencies_get_equal_shares_however_they_send() {
-        let (link, credit) = (Link::new(1e6, 5), Credit::default());
+        let link = Link::new(1e6, 5);
+        let credit = Credit::default();
         let shares = join_all([
             link.send(&credit, "many streams", Demand::Whole(2000), 500),
             link.send(&credit, "one import", Demand::Divisible(1 << 20), 4),
@@ -381,13 +405,16 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn canceled_and_failed_commands_hold_nothing() {
-        let (credit, large) = (Credit::default(), Demand::Whole(MIN_BACKLOG + 1));
+        let credit = Credit::default();
+        let large = Demand::Whole(MIN_BACKLOG + 1);
         let first = credit.acquire("a", large).await;
         let mut second = credit.acquire("a", large).boxed();
         assert!((&mut second).now_or_never().is_none());
         assert!(credit.is_backlogged("a") && !credit.is_backlogged("b"));
+
         drop(second);
         assert!(!credit.is_backlogged("a"));
+
         drop(first);
         assert!(credit.acquire("b", large).now_or_never().is_some());
         assert_eq!(credit.progress(), 0);
@@ -395,11 +422,14 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn parts_are_small_after_a_pause_and_obey_the_leader() {
-        let (credit, all) = (Credit::default(), Demand::Divisible(MAX_WINDOW));
+        let credit = Credit::default();
+        let all = Demand::Divisible(MAX_WINDOW);
         Link::new(1e7, 5).send(&credit, "a", all, 4).await;
         assert!(credit.part() > 100_000);
+
         credit.limit_parts(1000);
         assert_eq!(credit.acquire("a", all).await.weight(), 1000);
+
         sleep(2 * PROBE_INTERVAL).await;
         assert_eq!((credit.part(), credit.acquire("a", all).await.weight()), (8 << 10, 8 << 10));
     }

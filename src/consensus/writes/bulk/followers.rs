@@ -1,7 +1,10 @@
-//! Makes bulk work on the leader wait for the other nodes, so that it never runs far ahead of a province on a thin link.
+//! Makes bulk work on the leader wait for the other nodes, so that it never runs far ahead of a
+//! provincial node on a slow link.
 //!
-//! Two rules keep any node from holding it up. Bulk work always proceeds at the *minimum rate*, `raft.min_bulk_kb_per_second`. And a node
-//! that cannot take even that rate is ignored, because waiting would not help it. So is a node that is down or receives a snapshot.
+//! Two rules keep any node from blocking bulk work. Bulk work always proceeds at the *minimum
+//! rate*, `raft.min_bulk_kb_per_second`. And a node that cannot take even that rate is ignored,
+//! because waiting would not help it. A node that is down or is receiving a snapshot is also
+//! ignored.
 
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -14,9 +17,10 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 /// A node that acknowledges within this time keeps up, however little it is sent.
-const PROMPT: Duration = Duration::from_millis(500);
+const PROMPT_ACK: Duration = Duration::from_millis(500);
 
-/// How many seconds a node can save by being faster than the minimum rate, and how many it must make up after being slower.
+/// How many seconds a node can save by being faster than the minimum rate, and how many it must
+/// make up after being slower.
 const MAX_SAVED: f64 = 1.0;
 const MAX_OWED: f64 = 10.0;
 
@@ -70,7 +74,8 @@ impl Followers {
         stream
     }
 
-    /// Waits until the nodes that keep up have a committed entry of this size, but no longer than it takes at the minimum rate.
+    /// Waits until the nodes that keep up have a committed entry of this size, but no longer than
+    /// it takes at the minimum rate.
     pub async fn receive(&self, index: u64, bytes: usize) {
         let _turn = self.0.turn.lock().await;
         let received = async {
@@ -96,7 +101,7 @@ impl Stream {
     /// Records the response to the oldest request.
     pub fn acknowledged(&self, index: u64) {
         let mut pace = self.pace.lock();
-        let is_prompt = pace.unanswered.front().is_some_and(|(sent, _)| sent.elapsed() < PROMPT);
+        let is_prompt = pace.unanswered.front().is_some_and(|(sent, _)| sent.elapsed() < PROMPT_ACK);
         pace.saved = if is_prompt { MAX_SAVED } else { pace.balance().clamp(-MAX_OWED, MAX_SAVED) };
         pace.unanswered.pop_front();
         pace.matched = Some((index, Instant::now()));
@@ -107,9 +112,9 @@ impl Stream {
 impl Pace {
     /// What `saved` would be if the oldest request were acknowledged now.
     fn balance(&self) -> f64 {
-        let Some((sent, takes)) = self.unanswered.front() else { return self.saved };
+        let Some((sent, budget)) = self.unanswered.front() else { return self.saved };
         let since = self.matched.map_or(*sent, |(_, at)| at.max(*sent));
-        self.saved + takes - since.elapsed().as_secs_f64()
+        self.saved + budget - since.elapsed().as_secs_f64()
     }
 
     fn is_awaited(&self, index: u64) -> bool {
@@ -128,27 +133,33 @@ mod tests {
     const MINIMUM: u64 = 100_000;
     const ENTRY: usize = 10_000;
 
-    /// The bytes per second of bulk work beside a node with this link, which is `backlog` entries behind. Without waiting, it is 10 MB/s.
+    /// The bytes per second of bulk work beside a node with this link, which is `backlog` entries
+    /// behind. Without waiting, it is 10 MB/s.
     async fn rate_beside(link: f64, backlog: u64) -> f64 {
-        let (followers, (entries, mut queue)) = (Followers::new(MINIMUM), mpsc::unbounded_channel());
-        let (stream, receiver) = (followers.open(), followers.open());
+        let followers = Followers::new(MINIMUM);
+        let (entries, mut queue) = mpsc::unbounded_channel();
+        let stream = followers.open();
+        let receiver = followers.open();
         drop(stream);
         receiver.sent(0);
         receiver.acknowledged(0);
+
         let send = |index| {
             receiver.sent(ENTRY);
             entries.send(index).unwrap();
         };
         (1..=backlog).for_each(send);
+
         let receiving = async {
             while let Some(index) = queue.recv().await {
                 sleep(Duration::from_secs_f64(ENTRY as f64 / link)).await;
                 receiver.acknowledged(index);
             }
         };
-        let (begun, mut index) = (Instant::now(), backlog);
+        let started = Instant::now();
+        let mut index = backlog;
         let working = async {
-            while begun.elapsed().as_secs() < 20 {
+            while started.elapsed().as_secs() < 20 {
                 index += 1;
                 send(index);
                 tokio::join!(sleep(Duration::from_millis(1)), followers.receive(index, ENTRY));
@@ -158,6 +169,7 @@ mod tests {
             () = receiving => {}
             () = working => {}
         }
+
         (index - backlog) as f64 * ENTRY as f64 / 20.0
     }
 

@@ -1,13 +1,17 @@
-//! Bulk work, which must never starve interactive calls: imports, write streams, large batches and the leader's background tasks.
+//! Bulk work, which must never starve interactive calls: imports, write streams, large batches and
+//! the leader's background tasks.
 //!
-//! An interactive write is proposed at once, or rejected if the leader's queue is too long. A bulk write instead waits for *credit*
-//! (`credit`), so that only a little bulk work is ever ahead of an interactive call:
+//! An interactive write is proposed at once, or rejected if the leader's queue is too long. A bulk
+//! write instead waits for *credit* (`credit`), so that only a little bulk work is ever ahead of an
+//! interactive call:
 //!
-//! 1. The node that received the write holds credit until the reply arrives. This protects its link to the leader, on which bulk work
-//!    also has its own connection.
-//! 2. The leader holds credit until the other nodes have the entry (`followers`). This protects its queue and their links.
+//! 1. The node that received the write holds credit until the reply arrives. This protects its link
+//!    to the leader, on which bulk work also has its own connection.
+//! 2. The leader holds credit until the other nodes have the entry (`followers`). This protects its
+//!    queue and their links.
 //!
-//! A chunk of an import would occupy a thin link for seconds, so it is applied in *parts* that fit the credit. See `Command.part`.
+//! A chunk of an import would occupy a slow link for seconds, so it is applied in *parts* that fit
+//! the credit. See `Command.part`.
 
 pub mod credit;
 pub mod followers;
@@ -29,7 +33,8 @@ use crate::error::{Error, ProposeError, timeout_error};
 use crate::writes::proposer::Submission;
 use crate::writes::{RETRY_AFTER, Writer};
 
-/// The longest that a write may take once it has credit. It may still have to wait for the leader's.
+/// The longest that a write may take once it has credit. It may still have to wait for the leader's
+/// credit.
 const MAX_ATTEMPT: Duration = Duration::from_secs(60);
 
 /// How often a waiting write checks that the cluster makes progress.
@@ -42,7 +47,7 @@ pub enum Bulk {
     Batch(Instant),
     /// Until the cluster has made no progress for this long.
     Streamed(Duration),
-    /// The same, and it may be applied in parts.
+    /// Like `Streamed`, and the write may be applied in parts.
     Chunk(Duration),
 }
 
@@ -51,6 +56,7 @@ impl Writer {
     pub async fn submit_bulk(&self, command: &mut Submission, bulk: Bulk) -> Result<Reply, Error> {
         self.reader.reaches_a_leader()?;
         let demand = Demand::Whole(command.weight());
+
         match bulk {
             Bulk::Batch(deadline) => {
                 let waiting = async {
@@ -65,12 +71,14 @@ impl Writer {
                 };
                 Box::pin(self.submit_with(command, grant, deadline)).await
             }
-            Bulk::Chunk(patience) if self.context.state.level() >= VERSION_6 => {
-                Box::pin(self.submit_in_parts(command, patience)).await
+            Bulk::Chunk(stall_timeout) if self.context.state.level() >= VERSION_6 => {
+                Box::pin(self.submit_in_parts(command, stall_timeout)).await
             }
-            Bulk::Streamed(patience) | Bulk::Chunk(patience) => {
-                let grant = self.unless_stuck(patience, self.acquire(command.agency_id(), demand)).await;
-                self.submit_patiently(command, grant.ok_or_else(|| timeout_error(None))?, patience).await
+            Bulk::Streamed(stall_timeout) | Bulk::Chunk(stall_timeout) => {
+                let grant =
+                    self.unless_stalled(stall_timeout, self.acquire(command.agency_id(), demand)).await;
+                let grant = grant.ok_or_else(|| timeout_error(None))?;
+                self.submit_unless_stalled(command, grant, stall_timeout).await
             }
         }
     }
@@ -95,59 +103,69 @@ impl Writer {
     ) -> Result<Reply, Error> {
         // The credit ends with this copy, or later in the leader's queue.
         let mut copy = command.for_attempt();
+        copy.credit = Some(grant.clone());
         // A leader of release 0.5.0 sheds any write.
-        (copy.credit, copy.may_shed) = (Some(grant.clone()), false);
+        copy.may_shed = false;
         self.submit(&mut copy, deadline).await.inspect(|_| grant.succeed())
     }
 
-    async fn submit_patiently(
+    async fn submit_unless_stalled(
         &self,
         command: &mut Submission,
         grant: Arc<Grant>,
-        patience: Duration,
+        stall_timeout: Duration,
     ) -> Result<Reply, Error> {
         let submitting = pin!(self.submit_with(command, grant, Instant::now() + MAX_ATTEMPT));
-        let stuck = || Err(timeout_error(Some("the cluster makes no progress".to_owned())));
-        self.unless_stuck(patience, submitting).await.unwrap_or_else(stuck)
+        let stalled = || Err(timeout_error(Some("the cluster makes no progress".to_owned())));
+        self.unless_stalled(stall_timeout, submitting).await.unwrap_or_else(stalled)
     }
 
-    /// Awaits some work, unless this node loses contact with the cluster or sees no progress for a time.
-    async fn unless_stuck<T>(&self, patience: Duration, work: impl Future<Output = T>) -> Option<T> {
+    /// Awaits some work, unless this node loses contact with the cluster or sees no progress for
+    /// `stall_timeout`.
+    async fn unless_stalled<T>(&self, stall_timeout: Duration, work: impl Future<Output = T>) -> Option<T> {
         let progress = || (self.context.applied(), self.credit.progress());
-        let (mut work, mut seen, mut since) = (pin!(work), progress(), Instant::now());
+        let mut work = pin!(work);
+        let mut seen = progress();
+        let mut since = Instant::now();
+
         loop {
             tokio::select! {
                 biased;
                 done = &mut work => return Some(done),
-                () = sleep(patience.saturating_sub(since.elapsed()).min(CHECK_INTERVAL)) => {}
+                () = sleep(stall_timeout.saturating_sub(since.elapsed()).min(CHECK_INTERVAL)) => {}
             }
+
             if seen != progress() {
-                (seen, since) = (progress(), Instant::now());
+                seen = progress();
+                since = Instant::now();
             }
-            if since.elapsed() >= patience || self.reader.reaches_a_leader().is_err() {
+            if since.elapsed() >= stall_timeout || self.reader.reaches_a_leader().is_err() {
                 return None;
             }
         }
     }
 
-    /// Applies the writes of a chunk in order, and returns one reply for all of them. If a part fails, the earlier ones stay, and a
-    /// retry gets their stored replies.
-    async fn submit_in_parts(&self, chunk: &mut Submission, patience: Duration) -> Result<Reply, Error> {
+    /// Applies the writes of a chunk in order, and returns one reply for all of them. If a part
+    /// fails, the earlier ones stay, and a retry gets their stored replies.
+    async fn submit_in_parts(&self, chunk: &mut Submission, stall_timeout: Duration) -> Result<Reply, Error> {
         let hash = op_sha256(chunk.encoded()).map_err(|error| Error::Fault(error.to_string()))?;
         let agency_id = chunk.agency_id().to_owned();
         let (mut template, mut rest) = take_writes(chunk);
-        let (count, mut outcomes) = (rest.len(), Vec::new());
+        let count = rest.len();
+        let mut outcomes = Vec::new();
         let write_weight = chunk.weight().div_ceil(count.max(1));
+
         loop {
             let first = outcomes.len();
             let interrupted = || timeout_error((first > 0).then(|| "the chunk was interrupted".to_owned()));
             let waiting = self.acquire(&agency_id, Demand::Divisible(rest.len() * write_weight));
-            let grant = self.unless_stuck(patience, waiting).await.ok_or_else(interrupted)?;
+            let grant = self.unless_stalled(stall_timeout, waiting).await.ok_or_else(interrupted)?;
+
             let writes = rest.by_ref().take((grant.weight() / write_weight).max(1)).collect();
             template.part =
                 Some(Box::new(CommandPart { first: first as u32, op_sha256: hash.to_vec().into() }));
             let mut part = Submission::from(with_writes(template.clone(), writes));
-            let applied = self.submit_patiently(&mut part, grant, patience).await;
+            let applied = self.submit_unless_stalled(&mut part, grant, stall_timeout).await;
             let Reply { reply, revision } = applied.map_err(|error| match error {
                 Error::NoQuorum(_) | Error::NotReady(_) if first > 0 => interrupted(),
                 error => error,
@@ -155,6 +173,7 @@ impl Writer {
             let Some(reply::Reply::WriteSet(set)) = reply else {
                 return Ok(Reply { reply: reply.map(|reply| located_in_chunk(reply, first)), revision });
             };
+
             outcomes.extend(set.outcomes);
             if outcomes.len() >= count || outcomes.len() == first {
                 return Ok(Reply {
@@ -162,6 +181,7 @@ impl Writer {
                     revision,
                 });
             }
+
             if outcomes.len() + rest.len() != count {
                 // An earlier attempt has divided the chunk differently.
                 rest = take_writes(chunk).1;
@@ -192,7 +212,7 @@ fn with_writes(mut command: Command, writes: Vec<Write>) -> Command {
 fn located_in_chunk(mut reply: reply::Reply, first: usize) -> reply::Reply {
     if let reply::Reply::Rejected(rejection) = &mut reply
         && let Some((position, path)) =
-            rejection.field.strip_prefix("writes[").and_then(|it| it.split_once(']'))
+            rejection.field.strip_prefix("writes[").and_then(|rest| rest.split_once(']'))
         && let Ok(position) = position.parse::<usize>()
     {
         rejection.field = format!("writes[{}]{path}", first + position);

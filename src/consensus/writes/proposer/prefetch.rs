@@ -1,8 +1,9 @@
-//! Reads the rows of a write before the write joins the queue. The leader decides one write at a time, so it would otherwise have
-//! only one disk read in flight.
+//! Reads the rows of a write before the write joins the queue. The leader decides one write at a
+//! time, so it would otherwise have only one disk read in flight.
 //!
-//! The rows are found by a *dry run*: the write is decided on the read pool, and the result is discarded. That doubles the CPU
-//! time of a decision, so dry runs are made only while writes need the disk. Disk reads earn credit, and each dry run spends some.
+//! The rows are found by a *dry run*: the write is decided on the read pool, and the result is
+//! discarded. That doubles the CPU time of a decision, so dry runs are made only while writes need
+//! the disk. Disk reads earn credit, and each dry run spends some.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,10 +19,10 @@ use super::submission::writes_of;
 use crate::health::stall::Stalls;
 use dancu_store::storage::state::{StateStore, counting_reads};
 
-/// Dry runs go on while at least one in this many writes reads a block.
+/// Dry runs continue while at least one in this many writes reads a block.
 const WRITES_PER_READ: u64 = 4;
 
-/// The most credit, in writes. After this many writes without a disk read, dry runs stop.
+/// The maximum credit, in writes. After this many writes without a disk read, dry runs stop.
 const MAX_CREDIT: u64 = 1024;
 
 /// The maximum number of concurrent dry runs for one command with many writes.
@@ -49,36 +50,39 @@ impl Prefetcher {
     /// Records that the real decisions of these commands read `blocks` from the disk.
     pub fn decided(&self, commands: &[Command], blocks: u64) {
         let writes = commands.iter().map(writes_of).sum::<usize>() as u64;
-        self.book((blocks * WRITES_PER_READ).saturating_sub(writes), 0);
+        self.update_credit((blocks * WRITES_PER_READ).saturating_sub(writes), 0);
     }
 
     /// Returns once the rows that the command reads are in the caches. `bytes` is its encoded size.
     pub async fn prefetch(&self, command: &Command, bytes: usize) {
         let mut parts = parts(command);
         if bytes <= MAX_INLINE_BYTES {
-            let all = writes_of(command);
+            let total_writes = writes_of(command);
             parts.retain(|part| reads::cached(|| self.state.dry_run(part)).is_none());
-            self.book(0, all.saturating_sub(parts.iter().map(writes_of).sum()) as u64);
+            self.update_credit(0, total_writes.saturating_sub(parts.iter().map(writes_of).sum()) as u64);
         }
+
         let dry_run = |part: Command| {
-            let (this, waits) = (self.clone(), self.stalls.write_waits());
+            let this = self.clone();
+            let waits = self.stalls.write_waits();
             reads::on_pool(move || {
                 let ((), blocks) = counting_reads(|| this.state.dry_run(&part));
-                this.book(blocks * WRITES_PER_READ, writes_of(&part) as u64);
+                this.update_credit(blocks * WRITES_PER_READ, writes_of(&part) as u64);
                 drop(waits);
             })
         };
         join_all(parts.into_iter().map(dry_run)).await;
     }
 
-    fn book(&self, earned: u64, spent: u64) {
-        let booked = |credit: u64| (credit + earned).saturating_sub(spent).min(MAX_CREDIT);
-        // Concurrent bookings may get lost, which matters little.
-        self.credit.store(booked(self.credit.load(Ordering::Relaxed)), Ordering::Relaxed);
+    fn update_credit(&self, earned: u64, spent: u64) {
+        let updated = |credit: u64| (credit + earned).saturating_sub(spent).min(MAX_CREDIT);
+        // Concurrent updates may be lost, which matters little.
+        self.credit.store(updated(self.credit.load(Ordering::Relaxed)), Ordering::Relaxed);
     }
 }
 
-/// Splits a command into commands that together read about the same rows. Their random bytes are zeros.
+/// Splits a command into commands that together read about the same rows. Their random bytes are
+/// zeros.
 fn parts(command: &Command) -> Vec<Command> {
     let part = |op| {
         let part = Command { context: command.context.clone(), op, ..Command::default() };
@@ -115,11 +119,13 @@ mod tests {
 
     #[tokio::test]
     async fn dry_runs_start_with_disk_reads_and_end_without_them() {
-        let folder = tempfile::tempdir().unwrap();
-        let state = StateStore::open(folder.path(), &StateOptions::default(), Arc::new(())).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let state = StateStore::open(directory.path(), &StateOptions::default(), Arc::new(())).unwrap();
         let prefetcher = Prefetcher::new(state, Stalls::default());
+
         prefetcher.decided(&[set(1000)], 100);
         assert!(!prefetcher.is_worthwhile(), "an import with few reads would only get slower");
+
         for bytes in [0, MAX_INLINE_BYTES + 1] {
             prefetcher.decided(&[set(1)], 1);
             for _write in 1..WRITES_PER_READ {

@@ -1,5 +1,6 @@
-//! A command on its way to the leader's decision. It is encoded once and never copied: the decision takes the decoded command,
-//! and everything else shares the bytes. A later use of the command, such as a retry, decodes it again.
+//! A command on its way to the leader's decision. It is encoded once and never copied: the decision
+//! takes the decoded command, and everything else shares the bytes. A later use of the command,
+//! such as a retry, decodes it again.
 
 use std::sync::Arc;
 
@@ -15,7 +16,8 @@ use crate::writes::bulk::credit::Grant;
 /// What a write costs in addition to its bytes.
 const WRITE_WEIGHT: usize = 256;
 
-/// Enough for most encoded writes. Computing the exact length would traverse every record once more.
+/// Enough for most encoded writes. Computing the exact length would traverse every record once
+/// more.
 const WRITE_BYTES: usize = 768;
 
 /// A command with its encoding.
@@ -24,7 +26,8 @@ pub struct Submission {
     decoded: Option<Box<Command>>,
     /// The number of records that the command writes, which determines how long it takes.
     pub(crate) writes: usize,
-    /// False for the commands that count toward an agency's limits, because the call that needs them has already been admitted.
+    /// False for the commands that count toward an agency's limits, because the call that needs
+    /// them has already been admitted.
     pub(crate) may_shed: bool,
     /// True for a compaction, and for an empty command, whose entry may raise the cluster version.
     pub(crate) needs_own_entry: bool,
@@ -77,12 +80,13 @@ impl Submission {
 
     /// The submission for one attempt, which gets the decoded command.
     pub(crate) fn for_attempt(&mut self) -> Self {
-        let (encoded, credit) = (self.encoded.clone(), self.credit.clone());
+        let encoded = self.encoded.clone();
+        let credit = self.credit.clone();
         Self { encoded, decoded: self.decoded.take(), share: None, credit, ..*self }
     }
 
-    /// The command and its encoding, with as many new random bytes as deciding it needs. This is the only source of randomness for
-    /// decisions.
+    /// The command and its encoding, with as many new random bytes as deciding it needs. This is
+    /// the only source of randomness for decisions.
     #[expect(clippy::disallowed_methods, reason = "random bytes that go into the log")]
     pub(crate) fn for_decision(&mut self) -> (Command, Bytes) {
         let mut command = *self.take_command();
@@ -90,12 +94,13 @@ impl Submission {
         if entropy.is_empty() && command.entropy.is_empty() {
             return (command, self.encoded.clone());
         }
+
         command.entropy = entropy.into();
         let encoded = command.encode_to_vec().into();
         (command, encoded)
     }
 
-    /// Takes back a command for which an entry had no room.
+    /// Takes back a command that did not fit into an entry.
     pub(crate) fn put_back(&mut self, command: Command) {
         self.decoded = Some(Box::new(Command { entropy: Bytes::new(), ..command }));
     }
@@ -138,9 +143,11 @@ mod tests {
         let create = CreatePerson { person: Some(full_person()), accept_existing: true };
         let expected = command(Kind::Create(create.into()));
         let mut submission = Submission::from(expected.clone());
+
         let mut first = None;
         let counted = allocation_counter::measure(|| first = Some(submission.for_attempt().for_decision()));
         assert_eq!(counted.count_total, 0);
+
         let expected = (expected.clone(), Bytes::from(expected.encode_to_vec()));
         assert_eq!(first.as_ref(), Some(&expected));
         assert_eq!(submission.for_attempt().for_decision(), expected);

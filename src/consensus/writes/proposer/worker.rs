@@ -1,5 +1,5 @@
-//! The task that drains the write queue. It builds entries from the queued commands, and sends the replies once an entry's result
-//! is known.
+//! The task that drains the write queue. It builds entries from the queued commands, and sends the
+//! replies once an entry's result is known.
 
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -30,10 +30,12 @@ use crate::health::stall::Stalls;
 use crate::writes::bulk::followers::Followers;
 use dancu_store::storage::state::{Commands, Outcome};
 
-/// If an entry has been in flight for this long, the round trip is considered long, and the next entry is pipelined.
+/// If an entry has been in flight for this long, the round trip is considered long, and the next
+/// entry is pipelined.
 const PIPELINE_AFTER: Duration = Duration::from_millis(10);
 
-/// Maximum number of pipelined entries. At one entry per [`PIPELINE_AFTER`], this is enough for a round trip of 600 ms.
+/// Maximum number of pipelined entries. At one entry per [`PIPELINE_AFTER`], this is enough for a
+/// round trip of 600 ms.
 const MAX_PIPELINED: usize = 64;
 
 /// Builds and appends entries, one at a time.
@@ -54,13 +56,13 @@ pub struct Inbox {
     /// Commands that did not fit into an entry; they come first.
     held: VecDeque<QueuedCommand>,
     /// Commands whose entry had no effect, to be decided again.
-    again: (mpsc::UnboundedSender<QueuedCommand>, mpsc::UnboundedReceiver<QueuedCommand>),
+    retries: (mpsc::UnboundedSender<QueuedCommand>, mpsc::UnboundedReceiver<QueuedCommand>),
 }
 
 impl Inbox {
     /// Wraps the receiving ends of the write queues.
     pub fn new(queue: mpsc::Receiver<QueuedCommand>, bulk: mpsc::UnboundedReceiver<QueuedCommand>) -> Self {
-        Self { queue, bulk, held: VecDeque::new(), again: mpsc::unbounded_channel() }
+        Self { queue, bulk, held: VecDeque::new(), retries: mpsc::unbounded_channel() }
     }
 
     /// The next command; `None` once the proposer is dropped.
@@ -70,23 +72,23 @@ impl Inbox {
         }
         tokio::select! {
             biased;
-            Some(waiting) = self.again.1.recv() => Some(waiting),
+            Some(waiting) = self.retries.1.recv() => Some(waiting),
             waiting = self.queue.recv() => waiting,
             waiting = self.bulk.recv() => waiting,
         }
     }
 
-    /// Takes back the commands for which an entry had no room.
-    fn put_back(&mut self, mut without_room: Vec<QueuedCommand>, commands: impl Iterator<Item = Command>) {
-        for (waiting, command) in without_room.iter_mut().zip(commands) {
+    /// Takes back the commands that did not fit into an entry.
+    fn put_back(&mut self, mut overflow: Vec<QueuedCommand>, commands: impl Iterator<Item = Command>) {
+        for (waiting, command) in overflow.iter_mut().zip(commands) {
             waiting.submission.put_back(command);
         }
-        advance(&without_room, Stage::Commit, Stage::Queue);
-        without_room.into_iter().rev().for_each(|it| self.held.push_front(it));
+        advance(&overflow, Stage::Commit, Stage::Queue);
+        overflow.into_iter().rev().for_each(|queued| self.held.push_front(queued));
     }
 
-    fn next_now(&mut self) -> Option<QueuedCommand> {
-        let taken = self.held.pop_front().or_else(|| self.again.1.try_recv().ok());
+    fn try_next(&mut self) -> Option<QueuedCommand> {
+        let taken = self.held.pop_front().or_else(|| self.retries.1.try_recv().ok());
         taken.or_else(|| self.queue.try_recv().ok()).or_else(|| self.bulk.try_recv().ok())
     }
 }
@@ -112,21 +114,23 @@ struct InFlightEntry {
     extent: Option<(u64, usize)>,
     followers: Followers,
     delay: Arc<QueueDelay>,
-    again: mpsc::UnboundedSender<QueuedCommand>,
+    retries: mpsc::UnboundedSender<QueuedCommand>,
 }
 
 impl InFlightEntry {
-    async fn end(mut self, outcome: Result<Outcome, ProposeError>) {
+    async fn finish(mut self, outcome: Result<Outcome, ProposeError>) {
         match outcome {
             Ok(Outcome { took_effect: true, replies }) => {
                 match self.waiting.iter().map(QueuedCommand::units).sum() {
                     0 => {}
                     units => self.delay.done(units),
                 }
+
                 let credits: Vec<_> =
-                    self.waiting.iter_mut().filter_map(|it| it.submission.credit.take()).collect();
+                    self.waiting.iter_mut().filter_map(|queued| queued.submission.credit.take()).collect();
                 let replies = self.replies.unwrap_or(replies);
-                self.waiting.into_iter().zip(replies).for_each(|(it, reply)| it.answer(Ok(reply)));
+                self.waiting.into_iter().zip(replies).for_each(|(queued, reply)| queued.answer(Ok(reply)));
+
                 if let Some((index, bytes)) = self.extent.filter(|_| !credits.is_empty()) {
                     self.followers.receive(index, bytes).await;
                 }
@@ -136,11 +140,11 @@ impl InFlightEntry {
                 self.is_over.store(true, Ordering::Release);
                 advance(&self.waiting, Stage::Commit, Stage::Queue);
                 // Sending fails when the node has stopped; the callers then get that error.
-                self.waiting.into_iter().for_each(|it| drop(self.again.send(it)));
+                self.waiting.into_iter().for_each(|queued| drop(self.retries.send(queued)));
             }
             Err(error) => {
                 self.is_over.store(true, Ordering::Release);
-                self.waiting.into_iter().for_each(|it| it.answer(Err(error.clone())));
+                self.waiting.into_iter().for_each(|queued| queued.answer(Err(error.clone())));
             }
         }
     }
@@ -161,31 +165,36 @@ impl Worker {
         }
     }
 
-    /// Collects queued commands up to the limits of one entry. Some commands need an entry of their own.
+    /// Collects queued commands up to the limits of one entry. Some commands need an entry of their
+    /// own.
     fn gather(&mut self, first: QueuedCommand) -> Vec<QueuedCommand> {
-        let (mut batch, mut bytes): (Vec<QueuedCommand>, _) = (Vec::new(), 0);
-        // So that interactive writes cannot starve bulk work completely.
+        let mut batch: Vec<QueuedCommand> = Vec::new();
+        let mut bytes = 0;
+
+        // Take one bulk command first, so that interactive writes cannot starve bulk work.
         if self.inbox.held.is_empty() {
             self.inbox.held.extend(self.inbox.bulk.try_recv());
         }
+
         let mut next = Some(first);
         while let Some(waiting) = next {
             if !waiting.reply.is_closed() {
                 bytes += waiting.submission.encoded().len();
-                let stands_alone = [Some(&waiting), batch.first()]
+                let needs_own_entry = [Some(&waiting), batch.first()]
                     .into_iter()
                     .flatten()
-                    .any(|it| it.submission.needs_own_entry);
-                if !batch.is_empty() && (stands_alone || bytes > self.config.max_entry_bytes) {
+                    .any(|queued| queued.submission.needs_own_entry);
+                if !batch.is_empty() && (needs_own_entry || bytes > self.config.max_entry_bytes) {
                     self.inbox.held.push_front(waiting);
                     break;
                 }
+
                 batch.push(waiting);
                 if batch.len() >= self.config.max_commands_per_entry {
                     break;
                 }
             }
-            next = self.inbox.next_now();
+            next = self.inbox.try_next();
         }
         batch
     }
@@ -196,18 +205,18 @@ impl Worker {
         permit: OwnedSemaphorePermit,
         pipelined: Arc<Semaphore>,
     ) {
-        let (commands, encoded) = waiting.iter_mut().map(|it| it.submission.for_decision()).unzip();
+        let (commands, encoded) = waiting.iter_mut().map(|queued| queued.submission.for_decision()).unzip();
         let stopping = self.context.stopping.clone();
         let appended = async {
             advance(&waiting, Stage::Queue, Stage::Decide);
-            let made = self.make(commands, encoded).await?;
+            let entry = self.build_entry(commands, encoded).await?;
             advance(&waiting, Stage::Decide, Stage::Commit);
-            let extent = match &made.proposal {
-                Proposal::Changes(changes) => made.id.map(|id| (id.index, changes.len())),
+            let extent = match &entry.proposal {
+                Proposal::Changes(changes) => entry.id.map(|id| (id.index, changes.len())),
                 Proposal::Batch(_) => None,
             };
-            let writing = self.append(made.proposal, made.id.as_ref()).await?;
-            Ok((writing, made.decided, made.is_over, extent))
+            let writing = self.append(entry.proposal, entry.id.as_ref()).await?;
+            Ok((writing, entry.decided, entry.is_over, extent))
         };
         let appended = tokio::select! {
             biased;
@@ -216,22 +225,25 @@ impl Worker {
         };
         let (writing, decided, is_over, extent) = match appended {
             Ok(appended) => appended,
-            Err(error) => return waiting.into_iter().for_each(|it| it.answer(Err(error.clone()))),
+            Err(error) => return waiting.into_iter().for_each(|queued| queued.answer(Err(error.clone()))),
         };
+
         let replies = decided.map(|(replies, commands)| {
             self.inbox.put_back(waiting.split_off(replies.len()), commands.into_iter().skip(replies.len()));
             replies
         });
         self.context.metrics.observe_proposal(waiting.len());
-        let (delay, again) = (self.delay.clone(), self.inbox.again.0.clone());
+
+        let delay = self.delay.clone();
+        let retries = self.inbox.retries.0.clone();
         let followers = self.followers.clone();
-        let under_way = InFlightEntry { waiting, replies, is_over, extent, followers, delay, again };
+        let in_flight = InFlightEntry { waiting, replies, is_over, extent, followers, delay, retries };
         tokio::spawn(async move {
-            let make_way = async move {
+            let allow_next_entry = async move {
                 sleep(PIPELINE_AFTER).await;
-                let place = pipelined.acquire_owned().await;
+                let slot = pipelined.acquire_owned().await;
                 drop(permit);
-                place
+                slot
             };
             let mut written = pin!(async {
                 tokio::select! {
@@ -240,72 +252,87 @@ impl Worker {
                     written = writing => written,
                 }
             });
-            let is_early = under_way.replies.is_some() && defect::has(Defect::ReplyBeforeCommit);
+
+            let is_early = in_flight.replies.is_some() && defect::has(Defect::ReplyBeforeCommit);
             let outcome = tokio::select! {
                 biased;
                 () = std::future::ready(()), if is_early => Ok(Outcome { replies: Vec::new(), took_effect: true }),
                 outcome = &mut written => outcome,
-                _place = make_way => written.await,
+                _slot = allow_next_entry => written.await,
             };
-            under_way.end(outcome).await;
+            in_flight.finish(outcome).await;
         });
     }
 
-    /// Appends an entry after all earlier ones. An entry that depends on its position in the log is rejected if the leadership
-    /// has changed.
+    /// Appends an entry after all earlier ones. An entry that depends on its position in the log is
+    /// rejected if the leadership has changed.
     ///
     /// # Errors
-    /// `Unknown` when Raft has ended.
+    /// `Unknown` if Raft has stopped.
     async fn append(
         &self,
         proposal: Proposal,
-        place: Option<&LogId>,
+        position: Option<&LogId>,
     ) -> Result<impl Future<Output = Result<Outcome, ProposeError>> + use<>, ProposeError> {
         let (responder, answer) = ProgressResponder::complete_only();
         let mut request = self.context.raft.write(proposal).responder(responder);
-        if let Some(place) = place {
-            request = request.with_leader(convert::raft_log_id(place).leader_id);
+        if let Some(position) = position {
+            request = request.with_leader(convert::raft_log_id(position).leader_id);
         }
-        request.await.map_err(ended)?;
-        let (log, leadership) = (self.context.log.clone(), place.map(|id| (id.term, id.leader_id)));
+        request.await.map_err(raft_stopped)?;
+
+        let log = self.context.log.clone();
+        let leadership = position.map(|id| (id.term, id.leader_id));
         Ok(async move {
             let answer = answer.await;
-            // A later leader commits an entry without comparing the state on which it was decided, so the entry may have taken
-            // effect only on this node.
+            // A later leader commits an entry without comparing the state on which it was decided,
+            // so the entry may have taken effect only on this node.
             if matches!(answer, Ok(Ok(_)))
                 && leadership.is_some()
                 && leadership != log.vote().map(|vote| (vote.term, vote.node_id))
             {
                 return Err(ProposeError::Unknown("the leader changed".to_owned()));
             }
+
             match answer {
                 Ok(Ok(response)) => Ok(response.data),
                 Ok(Err(ClientWriteError::ForwardToLeader(to))) => Err(ProposeError::NotLeader(to.leader_id)),
                 Ok(Err(refusal)) => Err(ProposeError::Unknown(refusal.to_string())),
-                Err(_) => Err(ended(Fatal::Stopped)),
+                Err(_) => Err(raft_stopped(Fatal::Stopped)),
             }
         })
     }
 
-    /// Builds an entry that carries the commands or, if the cluster version allows it, the rows that they change.
-    async fn make(&mut self, commands: Vec<Command>, encoded: Vec<Bytes>) -> Result<NewEntry, ProposeError> {
+    /// Builds an entry that carries the commands or, if the cluster version allows it, the rows
+    /// that they change.
+    async fn build_entry(
+        &mut self,
+        commands: Vec<Command>,
+        encoded: Vec<Bytes>,
+    ) -> Result<NewEntry, ProposeError> {
         if self.stalls.is_yielding() {
             return Err(ProposeError::NotLeader(None));
         }
-        // Without the clocks of a quorum, this node either is not the leader or could not commit anything.
+        // Without the clocks of a quorum, this node either is not the leader or could not commit
+        // anything.
         let proposed_at_ms = self.context.entry_time().await.ok_or(ProposeError::NotLeader(None))?;
-        // An entry that raises the cluster version must not carry a command that different releases would have to decide.
+
+        // An entry that raises the cluster version must not carry a command that different releases
+        // would have to decide.
         let is_empty = commands.iter().all(|command| command.op.is_none());
         let level = if is_empty { self.context.calls.offers.raises_to() } else { 0 };
         let raised_by = if level == 0 { String::new() } else { env!("CARGO_PKG_VERSION").to_owned() };
         let request_window_ms = self.config.request_window_ms;
         let mut batch = Batch { proposed_at_ms, request_window_ms, commands, level, raised_by };
+
         if self.context.state.level() < CHANGES {
-            // Every node hashes these commands for the request table, and an older build would include the sender.
+            // Every node hashes these commands for the request table, and an older build would
+            // include the sender.
             batch.commands.iter_mut().for_each(|command| command.sender = None);
             let proposal = Proposal::Batch(batch.encode_to_vec().into());
             return Ok(NewEntry { proposal, id: None, decided: None, is_over: Arc::default() });
         }
+
         let Ready { decided, commands, is_over } =
             self.decisions.decide(Commands::with_encoded(batch, encoded)).await?;
         let proposal = Proposal::Changes(decided.changes.into());
@@ -321,6 +348,6 @@ fn advance(commands: &[QueuedCommand], from: Stage, to: Stage) {
 }
 
 /// The error when Raft has stopped. The entry may already have been appended and sent.
-fn ended(fatal: Fatal<TypeConfig>) -> ProposeError {
+fn raft_stopped(fatal: Fatal<TypeConfig>) -> ProposeError {
     ProposeError::Unknown(fatal.to_string())
 }
