@@ -1,5 +1,6 @@
-//! Detects nodes that do not respond to the leader. The leader logs one line when a node stops responding and one when it is
-//! back. openraft itself logs every failed heartbeat, ten per second, and `LogConfig::filter` hides those lines.
+//! Detects nodes that do not respond to the leader. The leader logs one line when a node stops
+//! responding and one when it is back. openraft itself logs every failed heartbeat, ten per second,
+//! and `LogConfig::filter` hides those lines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,7 +12,7 @@ use tokio::time::Instant;
 use crate::context::Context;
 
 /// A node is silent when it has acknowledged nothing for this long.
-const SILENT: Duration = Duration::from_secs(3);
+const SILENCE_THRESHOLD: Duration = Duration::from_secs(3);
 
 /// A change of a node's presence.
 #[derive(Debug, PartialEq, Eq)]
@@ -26,7 +27,7 @@ pub struct Presence {
     /// The start of each silence, by node id.
     silent: BTreeMap<u64, Instant>,
     /// The term in which this node is the leader, and when its leadership began.
-    leads: Option<(u64, Instant)>,
+    leadership: Option<(u64, Instant)>,
 }
 
 impl Presence {
@@ -34,49 +35,56 @@ impl Presence {
     pub fn look(&mut self, context: &Context) {
         let term = context.term();
         if !context.leads() {
-            self.leads = None;
+            self.leadership = None;
             return;
         }
-        let since = match self.leads {
-            Some((led, since)) if led == term => since,
-            _ => self.leads.insert((term, Instant::now())).1,
+        let since = match self.leadership {
+            Some((led_term, since)) if led_term == term => since,
+            _ => self.leadership.insert((term, Instant::now())).1,
         };
-        let heard: BTreeMap<u64, Duration> = {
+
+        let response_ages: BTreeMap<u64, Duration> = {
             let watch = context.raft.metrics();
             let metrics = watch.borrow_watched();
-            let all = metrics.heartbeat.iter().flatten();
+            let heartbeats = metrics.heartbeat.iter().flatten();
             // A new leader has no responses yet.
-            all.map(|(id, at)| (*id, at.map_or_else(|| since.elapsed(), |at| at.elapsed()))).collect()
+            heartbeats.map(|(id, at)| (*id, at.map_or_else(|| since.elapsed(), |at| at.elapsed()))).collect()
         };
-        for (id, change) in self.record(&heard, context.identity.node_id) {
+
+        for (id, change) in self.record(&response_ages, context.identity.node_id) {
             let Some(node) = context.find_member(id) else { continue };
-            let (name, address) = (node.name, node.peer_address);
+            let name = node.name;
+            let address = node.peer_address;
             match change {
                 Change::Gone => tracing::warn!(
                     "node {id} {name} at {address} has not responded for {} s; `dancu cluster status` says why",
-                    SILENT.as_secs()
+                    SILENCE_THRESHOLD.as_secs()
                 ),
                 Change::Back(after) => tracing::info!("node {id} {name} responds again, after {after:.0?}"),
             }
         }
     }
 
-    /// Updates the set of silent nodes from the time since each node's last response, and returns the changes.
-    fn record(&mut self, heard: &BTreeMap<u64, Duration>, me: u64) -> Vec<(u64, Change)> {
+    /// Updates the set of silent nodes from the time since each node's last response, and returns
+    /// the changes.
+    fn record(&mut self, response_ages: &BTreeMap<u64, Duration>, me: u64) -> Vec<(u64, Change)> {
         // Forgets removed nodes.
-        self.silent.retain(|id, _| heard.contains_key(id));
-        let known: BTreeSet<u64> = self.silent.keys().copied().collect();
-        let others = heard.iter().filter(|(id, _)| **id != me);
-        let changes = others.filter_map(|(id, ago)| match (known.contains(id), *ago >= SILENT) {
-            (false, true) => {
-                self.silent.insert(*id, Instant::now() - *ago);
-                Some((*id, Change::Gone))
-            }
-            (true, false) => {
-                self.silent.remove(id).map(|since| (*id, Change::Back(since.elapsed().saturating_sub(*ago))))
-            }
-            _ => None,
-        });
+        self.silent.retain(|id, _| response_ages.contains_key(id));
+
+        let was_silent: BTreeSet<u64> = self.silent.keys().copied().collect();
+        let others = response_ages.iter().filter(|(id, _)| **id != me);
+        let changes =
+            others.filter_map(|(id, age)| match (was_silent.contains(id), *age >= SILENCE_THRESHOLD) {
+                (false, true) => {
+                    self.silent.insert(*id, Instant::now() - *age);
+                    Some((*id, Change::Gone))
+                }
+                (true, false) => self
+                    .silent
+                    .remove(id)
+                    .map(|since| (*id, Change::Back(since.elapsed().saturating_sub(*age)))),
+                _ => None,
+            });
         changes.collect()
     }
 }

@@ -1,38 +1,45 @@
 //! Detects a node that is running but makes no progress, and replaces a leader in that condition.
 //!
-//! Heartbeats only show that the leader's process can send messages. So four times a second, each node also checks what it is
-//! waiting for. A wait that has made no progress for longer than the *stall limit* is a *stall*. The limit is two seconds or the
-//! maximum election timeout, whichever is longer. A stall has one of these causes:
+//! Heartbeats only show that the leader's process can send messages. So four times a second, each
+//! node also checks what it is waiting for. A wait that has made no progress for longer than the
+//! *stall limit* is a *stall*. The limit is two seconds or the maximum election timeout, whichever
+//! is longer. A stall has one of these causes:
 //!
-//! - **Disk.** An operation on the Raft log, the database or the audit log does not complete. As in CockroachDB, an operation is
-//!   timed while it is still in progress. If the other voters' disks are fast, consecutive slow log writes count as one long
-//!   wait.
-//! - **Commit.** The next entry in the leader's log is not being committed, or the leader keeps rejecting writes
-//!   because a quorum responds too slowly to renew its lease. The leader reports this wait to the other nodes.
-//! - **Inbound.** Calls from other nodes do not arrive. A leader expects calls from a quorum, and any other node expects calls
-//!   from the leader.
+//! - **Disk.** An operation on the Raft log, the database or the audit log does not complete. As in
+//!   CockroachDB, an operation is timed while it is still in progress. If the other voters' disks
+//!   are fast, consecutive slow log writes count as one long wait.
+//! - **Commit.** The next entry in the leader's log is not being committed, or the leader keeps
+//!   rejecting writes because a quorum responds too slowly to renew its lease. The leader reports
+//!   this wait to the other nodes.
+//! - **Inbound.** Calls from other nodes do not arrive. A leader expects calls from a quorum, and
+//!   any other node expects calls from the leader.
 //! - **Leader.** No leader responds to this node.
 //!
-//! **Yielding.** A leader with a disk, commit or inbound stall *yields*: for two election timeouts, it sends no heartbeats and
-//! accepts no writes or reads. The other voters then elect a successor as they would after a crash. Unlike a leadership transfer,
-//! this does not need a successor that has the whole log, and the leader simply resumes if nobody wins. Yielding affects only
-//! timing, never safety.
+//! **Yielding.** A leader with a disk, commit or inbound stall *yields*: for two election timeouts,
+//! it sends no heartbeats and accepts no writes or reads. The other voters then elect a successor
+//! as they would after a crash. Unlike a leadership transfer, this does not need a successor that
+//! has the whole log, and the leader simply resumes if nobody wins. Yielding affects only timing,
+//! never safety.
 //!
-//! A hung read makes the leader yield only if it holds up a write. Otherwise the node reports the stall and sends its clients
-//! elsewhere, but it still commits the writes that other nodes forward.
+//! A hung read makes the leader yield only if it holds up a write. Otherwise the node reports the
+//! stall and sends its clients elsewhere, but it still commits the writes that other nodes forward.
 //!
 //! Three rules keep the leadership from flapping:
 //!
-//! - A leader yields only if the other voters could do better: they form a quorum without it, respond to it, and are not stuck
-//!   themselves. Nothing happens if all disks are slow, or if the cluster is overloaded but making progress.
-//! - If no successor is elected, the leader waits before it yields again. This wait doubles with each such yield.
-//! - Each yield for a commit stall doubles the stall limit for commits during the next ten minutes. The cause may be that all
-//!   network links are slow, in which case another leader would do no better.
+//! - A leader yields only if the other voters could do better: they form a quorum without it,
+//!   respond to it, and are not stuck themselves. Nothing happens if all disks are slow, or if the
+//!   cluster is overloaded but making progress.
+//! - If no successor is elected, the leader waits before it yields again. This wait doubles with
+//!   each such yield.
+//! - Each yield for a commit stall doubles the stall limit for commits during the next ten minutes.
+//!   The cause may be that all network links are slow, in which case another leader would do no
+//!   better.
 //!
 //! Deliberately absent:
 //! - Probing an idle disk. A stalled disk is detected at the next write.
 //! - Any reaction to a disk whose writes take less than [`SLOW`].
-//! - Exiting the process, as CockroachDB does after 20 s. Instead `/healthz` fails, and the supervisor can restart the node.
+//! - Exiting the process, as CockroachDB does after 20 s. Instead `/healthz` fails, and the
+//!   supervisor can restart the node.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -52,30 +59,32 @@ use crate::engine::types::Raft;
 use crate::error::Error;
 use crate::peers::client::LastResponse;
 
-/// The interval between checks. Each check counts as exactly this long, so that a paused process does not mistake the pause for a
-/// stall.
+/// The interval between checks. Each check counts as exactly this long, so that a paused process
+/// does not mistake the pause for a stall.
 const TICK: Duration = Duration::from_millis(250);
 
-/// The shortest limit.
+/// The minimum stall limit.
 const MIN_LIMIT: Duration = Duration::from_secs(2);
 
-/// A write counts as slow once the checks have seen it in progress for this long. A write that takes 750 ms always does.
+/// A write counts as slow once the checks have seen it in progress for this long. A write that
+/// takes 750 ms always does.
 const SLOW: Duration = Duration::from_millis(500);
 
-/// Expiries of the leader's lease count as one wait unless the lease is valid for this long in between.
+/// Expiries of the leader's lease count as one wait unless the lease is valid for this long in
+/// between.
 const LEASE_RECOVERY: Duration = Duration::from_secs(1);
 
 /// Maximum number of times that a limit doubles.
 const MAX_DOUBLINGS: u32 = 5;
 
 /// How long a yield for a lack of commits raises the limit for that cause.
-const REMEMBERED: Duration = Duration::from_mins(10);
+const COMMIT_BACKOFF_PERIOD: Duration = Duration::from_mins(10);
 
 /// A cause with its metric label and its description.
-type Described = (StallCause, &'static str, &'static str);
+type CauseDescription = (StallCause, &'static str, &'static str);
 
 /// All causes, in the order in which they are reported.
-const CAUSES: [Described; 6] = [
+const CAUSES: [CauseDescription; 6] = [
     (
         StallCause::LogDisk,
         "log_disk",
@@ -165,13 +174,15 @@ impl Stalls {
         self.0.lock().stall.as_ref().filter(|stall| is_disk(stall.cause())).cloned()
     }
 
-    /// The reason why no read can be served, if the audit log is stalled. Every read waits for the audit log.
+    /// The reason why no read can be served, if the audit log is stalled. Every read waits for the
+    /// audit log.
     pub fn of_audit(&self) -> Option<String> {
         let shared = self.0.lock();
         shared.stall.as_ref().filter(|_| shared.is_audit_stalled).map(|stall| stall.detail.clone())
     }
 
-    /// The reason for sending clients elsewhere immediately, if this node's disk is stalled and the others can serve without it.
+    /// The reason for sending clients elsewhere immediately, if this node's disk is stalled and the
+    /// others can serve without it.
     pub fn refusal(&self) -> Option<String> {
         self.of_disk().filter(|_| self.0.lock().is_dispensable).map(|stall| stall.detail)
     }
@@ -213,8 +224,8 @@ struct Wait {
 }
 
 impl Wait {
-    /// Records what the node is waiting for at this check, identified by numbers that change with any progress. Returns how long
-    /// the wait has lasted.
+    /// Records what the node is waiting for at this check, identified by numbers that change with
+    /// any progress. Returns how long the wait has lasted.
     fn check(&mut self, awaited: Option<(u64, u64)>) -> Duration {
         self.lasted =
             if awaited.is_some() && awaited == self.awaited { self.lasted + TICK } else { Duration::ZERO };
@@ -240,8 +251,9 @@ impl LogWait {
     }
 }
 
-/// The wait of a leader whose lease keeps expiring. openraft rejects writes while the lease is expired. Behind a
-/// slow link, each response renews it for a moment, so some writes succeed and no entry waits for its commit.
+/// The wait of a leader whose lease keeps expiring. openraft rejects writes while the lease is
+/// expired. Behind a slow link, each response renews it for a moment, so some writes succeed and no
+/// entry waits for its commit.
 #[derive(Clone, Copy, Default)]
 struct LeaseWait {
     /// The time from the first expiry to the latest one; `None` once the lease has recovered.
@@ -262,7 +274,8 @@ impl LeaseWait {
     }
 }
 
-/// True if openraft would reject a write at this leader, because no quorum has responded to a recent request.
+/// True if openraft would reject a write at this leader, because no quorum has responded to a
+/// recent request.
 fn is_lease_expired(raft: &Raft) -> bool {
     let lease = Duration::from_millis(raft.config().election_timeout_max);
     let acknowledged = raft.data_metrics().borrow_watched().last_quorum_acked;
@@ -284,7 +297,8 @@ struct StateWait {
 impl StateWait {
     /// Records the operations in progress, and returns the longest wait.
     fn check(&mut self, apply: Option<(u64, u64)>, reads: Vec<(usize, u64)>, stalls: &Stalls) -> Duration {
-        let (applying, reading) = (self.apply.check(apply), longest(&mut self.reads, reads));
+        let applying = self.apply.check(apply);
+        let reading = longest(&mut self.reads, reads);
         let writing = longest(&mut self.writes, stalls.0.lock().write_waits.clone());
         // A write that makes many reads, none of which hangs, is making progress.
         self.for_writes = applying.max(reading.min(writing));
@@ -294,11 +308,11 @@ impl StateWait {
 
 /// Updates the durations of concurrent operations at a check, and returns the longest.
 fn longest<K: Ord>(lasted: &mut BTreeMap<K, Duration>, current: impl IntoIterator<Item = K>) -> Duration {
-    let now = |operation| {
+    let advance = |operation| {
         let so_far = lasted.get(&operation).map_or(Duration::ZERO, |before| *before + TICK);
         (operation, so_far)
     };
-    *lasted = current.into_iter().map(now).collect();
+    *lasted = current.into_iter().map(advance).collect();
     lasted.values().copied().max().unwrap_or_default()
 }
 
@@ -313,14 +327,16 @@ struct Backoff {
 
 impl Backoff {
     fn in_term(&self, term: u64) -> Option<(u32, Instant)> {
-        self.last.filter(|(then, ..)| *then == term).map(|(_, times, ended)| (times, ended))
+        self.last.filter(|(yield_term, ..)| *yield_term == term).map(|(_, times, ended)| (times, ended))
     }
 
     /// True if a leader that has been waiting for `waited` must yield now.
     fn is_due(&self, term: u64, cause: StallCause, waited: Duration, limit: Duration) -> bool {
         let doubled = |times: u32| limit * (1 << times.min(MAX_DOUBLINGS));
-        let recent =
-            self.for_commits.iter().filter(|at| cause == StallCause::Commit && at.elapsed() < REMEMBERED);
+        let recent = self
+            .for_commits
+            .iter()
+            .filter(|at| cause == StallCause::Commit && at.elapsed() < COMMIT_BACKOFF_PERIOD);
         let may_repeat =
             self.in_term(term).is_none_or(|(times, ended)| Instant::now() >= ended + doubled(times));
         may_repeat && waited >= doubled(u32::try_from(recent.count()).unwrap_or(MAX_DOUBLINGS))
@@ -328,7 +344,7 @@ impl Backoff {
 
     fn record(&mut self, term: u64, cause: StallCause, until: Instant) {
         self.last = Some((term, self.in_term(term).map_or(1, |(times, _)| times.saturating_add(1)), until));
-        self.for_commits.retain(|at| at.elapsed() < REMEMBERED);
+        self.for_commits.retain(|at| at.elapsed() < COMMIT_BACKOFF_PERIOD);
         if cause == StallCause::Commit {
             self.for_commits.push(Instant::now());
         }
@@ -346,17 +362,19 @@ struct Monitor {
     lease: LeaseWait,
     leader: Wait,
     inbound: Wait,
-    /// How long the other voters have formed a working quorum, and (next field) a fast one.
+    /// How long the other voters have formed a working quorum.
     others_work: Wait,
+    /// How long they have formed a fast quorum.
     others_are_fast: Wait,
     /// The nodes that have called during the current inbound wait.
     callers: BTreeSet<u64>,
     /// The time of the leader's last response, as of the previous check.
-    leader_answered: Option<Instant>,
+    leader_responded_at: Option<Instant>,
     backoff: Backoff,
 }
 
-/// Checks this node until the task is aborted. `election_timeout` returns the maximum timeout for the current round-trip times.
+/// Checks this node until the task is aborted. `election_timeout` returns the maximum timeout for
+/// the current round-trip times.
 pub async fn monitor(context: Arc<Context>, stalls: Stalls, election_timeout: impl Fn() -> Duration) {
     let mut monitor = Monitor { stalls, ..Monitor::default() };
     loop {
@@ -367,8 +385,9 @@ pub async fn monitor(context: Arc<Context>, stalls: Stalls, election_timeout: im
 
 /// Periodically wakes a worker of `runtime`. Must run on a different runtime.
 ///
-/// The audit log is synced on a worker thread. If that worker was the one polling the sockets and timers, no other worker takes
-/// over until a task arrives, and the node could not report its stalled disk.
+/// The audit log is synced on a worker thread. If that worker was the one polling the sockets and
+/// timers, no other worker takes over until a task arrives, and the node could not report its
+/// stalled disk.
 pub async fn wake_workers(runtime: Handle) {
     loop {
         sleep(TICK).await;
@@ -378,12 +397,17 @@ pub async fn wake_workers(runtime: Handle) {
 
 impl Monitor {
     fn check(&mut self, context: &Context, election_timeout: Duration) {
-        let (me, limit) = (*context.raft.node_id(), MIN_LIMIT.max(election_timeout));
-        let (leads, answers) = (context.leader() == Some(me), context.calls.last_responses());
+        let me = *context.raft.node_id();
+        let limit = MIN_LIMIT.max(election_timeout);
+        let leads = context.leader() == Some(me);
+        let responses = context.calls.last_responses();
+
         // Voters are queried twice a second.
-        let recent = |voter: &u64| answers.get(voter).filter(|answer| answer.at.elapsed() < limit / 2 + TICK);
-        let wait_less_than =
-            |most| context.is_majority(|voter| recent(voter).is_some_and(|answer| answer.waiting < most));
+        let recent =
+            |voter: &u64| responses.get(voter).filter(|response| response.at.elapsed() < limit / 2 + TICK);
+        let wait_less_than = |bound| {
+            context.is_majority(|voter| recent(voter).is_some_and(|response| response.waiting < bound))
+        };
         let is_dispensable = wait_less_than(limit / 2);
         // Voters that have only just recovered may not have caught up yet.
         let others_work = self.others_work.check(is_dispensable.then_some((0, 0))) >= limit / 2;
@@ -394,14 +418,16 @@ impl Monitor {
         let [commit, leader, inbound] = if leads {
             self.leader_waits(context, is_dispensable)
         } else {
-            self.follower_waits(context, &answers)
+            self.follower_waits(context, &responses)
         };
 
-        // The lease also expires if the other voters' disks are slow, or while this leader yields for another cause.
+        // The lease also expires if the other voters' disks are slow, or while this leader yields
+        // for another cause.
         let is_excused = !others_are_fast || (self.stalls.is_yielding() && self.lease.lasted.is_none());
         let lease = self.lease.check(leads && !is_excused && is_lease_expired(&context.raft));
         let commit = if leads { commit.max(lease) } else { commit };
-        // The lease does not grow with the round-trip time, so neither does the limit for its expiry.
+        // The lease does not grow with the round-trip time, so neither does the limit for its
+        // expiry.
         let limit_of =
             |cause| if cause == StallCause::Commit && !lease.is_zero() { MIN_LIMIT } else { limit };
 
@@ -423,6 +449,7 @@ impl Monitor {
             context.metrics.leadership_yields_total.inc();
             self.backoff.record(term, cause, Instant::now() + 2 * election_timeout);
         }
+
         let stall = stalls.first().map(|((cause, _, detail), waited)| Stall {
             cause: (*cause).into(),
             duration_ms: millis(*waited),
@@ -430,8 +457,9 @@ impl Monitor {
         });
         log_change(self.stalls.current().as_ref(), stall.as_ref());
         let mut shared = self.stalls.0.lock();
-        (shared.stall, shared.is_audit_stalled, shared.is_dispensable) =
-            (stall, audit >= limit, is_dispensable);
+        shared.stall = stall;
+        shared.is_audit_stalled = audit >= limit;
+        shared.is_dispensable = is_dispensable;
         shared.waiting = log.max(if leads { for_writes.max(commit) } else { state });
         shared.hung_for = self.log.write.lasted.max(self.audit.write.lasted).max(state);
         shared.yields_until = self.backoff.in_term(term).filter(|_| leads).map(|(_, until)| until);
@@ -439,11 +467,14 @@ impl Monitor {
 
     /// The waits for the log, the state and the audit log.
     fn disk_waits(&mut self, context: &Context, others_are_fast: bool) -> [Duration; 3] {
-        let (disk, applied) = (&context.metrics.disk, context.applied().unwrap_or_default());
+        let disk = &context.metrics.disk;
+        let applied = context.applied().unwrap_or_default();
         // One call may apply many entries.
         let applying = disk.apply.current().map(|operation| (operation, applied));
         let state = self.state.check(applying, activity::reads(), &self.stalls);
-        // If all disks are slow, requests are slow everywhere, and excluding this node would not help.
+
+        // If all disks are slow, requests are slow everywhere, and excluding this node would not
+        // help.
         let waited = |wait: &mut LogWait, write| {
             let in_a_row = wait.check(write);
             if others_are_fast { in_a_row } else { wait.write.lasted }
@@ -453,10 +484,13 @@ impl Monitor {
 
     /// The commit, leader and inbound waits of a leader. The second is always zero.
     fn leader_waits(&mut self, context: &Context, is_dispensable: bool) -> [Duration; 3] {
-        let (me, term) = (*context.raft.node_id(), context.term());
-        let [last, committed] =
-            [context.log.last(), context.log.committed()].map(|id| id.map_or(0, |id| id.index));
-        // Voters that neither call nor respond are down or partitioned, which says nothing about this node's port.
+        let me = *context.raft.node_id();
+        let term = context.term();
+        let last = context.log.last().map_or(0, |id| id.index);
+        let committed = context.log.committed().map_or(0, |id| id.index);
+
+        // Voters that neither call nor respond are down or partitioned, which says nothing about
+        // this node's port.
         let is_reached =
             !is_dispensable || context.is_majority(|voter| *voter == me || self.callers.contains(voter));
         [
@@ -467,20 +501,26 @@ impl Monitor {
     }
 
     /// The commit, leader and inbound waits of a follower or learner.
-    fn follower_waits(&mut self, context: &Context, answers: &BTreeMap<u64, LastResponse>) -> [Duration; 3] {
+    fn follower_waits(
+        &mut self,
+        context: &Context,
+        responses: &BTreeMap<u64, LastResponse>,
+    ) -> [Duration; 3] {
         let leader = context.leader();
-        let answer =
-            leader.and_then(|leader| answers.get(&leader)).filter(|answer| answer.voted_for == leader);
-        let answered = answer.map(|answer| answer.at);
-        let has_answered =
-            std::mem::replace(&mut self.leader_answered, answered) != answered && answered.is_some();
+        let response =
+            leader.and_then(|leader| responses.get(&leader)).filter(|response| response.voted_for == leader);
+        let responded_at = response.map(|response| response.at);
+        let has_responded = std::mem::replace(&mut self.leader_responded_at, responded_at) != responded_at
+            && responded_at.is_some();
+
         // A new member knows no addresses until it has the leader's membership.
         let can_call = context.is_member(*context.raft.node_id());
-        let unanswered = self.leader.check((can_call && !has_answered).then_some((0, 0)));
-        let answer = answer.filter(|_| unanswered < MIN_LIMIT);
+        let unanswered = self.leader.check((can_call && !has_responded).then_some((0, 0)));
+
+        let response = response.filter(|_| unanswered < MIN_LIMIT);
         self.commit.check(None);
-        let is_reached = answer.is_none() || leader.is_some_and(|leader| self.callers.contains(&leader));
-        let commit = answer.map_or(Duration::ZERO, |answer| answer.waiting);
+        let is_reached = response.is_none() || leader.is_some_and(|leader| self.callers.contains(&leader));
+        let commit = response.map_or(Duration::ZERO, |response| response.waiting);
         [commit, unanswered, self.inbound_wait(is_reached, leader.unwrap_or_default())]
     }
 
@@ -522,7 +562,8 @@ mod tests {
     fn hung_read_counts_against_the_leader_only_if_it_holds_up_a_write() {
         // Returns the longest wait and the one that holds up writes, in ticks.
         let waited = |apply, read: fn(u64) -> u64, has_write: bool| {
-            let (mut wait, stalls) = (StateWait::default(), Stalls::default());
+            let mut wait = StateWait::default();
+            let stalls = Stalls::default();
             let _write = has_write.then(|| stalls.write_waits());
             let check = |tick| {
                 // Other writes come and go.
@@ -559,7 +600,7 @@ mod tests {
         assert!(!backoff.is_due(3, StallCause::Commit, MIN_LIMIT, MIN_LIMIT));
         assert!(backoff.is_due(3, StallCause::Commit, 2 * MIN_LIMIT, MIN_LIMIT));
         assert!(backoff.is_due(3, StallCause::LogDisk, MIN_LIMIT, MIN_LIMIT));
-        advance(REMEMBERED).await;
+        advance(COMMIT_BACKOFF_PERIOD).await;
         assert!(backoff.is_due(3, StallCause::Commit, MIN_LIMIT, MIN_LIMIT));
     }
 

@@ -1,22 +1,27 @@
-//! Triggers the leader's heartbeats and the voters' elections, with timeouts that adapt to the round-trip times between nodes.
-//! openraft's own timers cannot do this, because their timeouts are fixed at startup, before any round trip has been measured.
+//! Triggers the leader's heartbeats and the voters' elections, with timeouts that adapt to the
+//! round-trip times between nodes. openraft's own timers cannot do this, because their timeouts are
+//! fixed at startup, before any round trip has been measured.
 //!
 //! - The leader sends a heartbeat every `heartbeat_interval_ms`.
-//! - A follower that has not heard from the leader for an election timeout starts a pre-vote, and then an election. The timeout
-//!   is random, between `election_timeout_min_ms` and `election_timeout_max_ms`. If the voters are far apart, these two bounds
-//!   are raised to 8 and 16 times the round-trip time to a quorum.
-//! - The voters call the `Confirm` RPC on each other twice a second, to measure the round-trip times. These calls also keep open
-//!   the connection that vote requests use (`peers::client`). The responses include the voters' clocks, which a new leader needs
-//!   before it can timestamp its first write.
+//! - A follower that has not heard from the leader for an election timeout starts a pre-vote, and
+//!   then an election. The timeout is random, between `election_timeout_min_ms` and
+//!   `election_timeout_max_ms`. If the voters are far apart, these two bounds are raised to 8 and
+//!   16 times the round-trip time to a quorum.
+//! - The voters call the `Confirm` RPC on each other twice a second, to measure the round-trip
+//!   times. These calls also keep open the connection that vote requests use (`peers::client`). The
+//!   responses include the voters' clocks, which a new leader needs before it can timestamp its
+//!   first write.
 //!
-//! openraft's *leader lease* does not adapt, and always lasts `election_timeout_min_ms`. It has three effects:
+//! openraft's *leader lease* does not adapt, and always lasts `election_timeout_min_ms`. It has
+//! three effects:
 //!
-//! - After a message from the leader, a voter rejects other candidates for the duration of the lease.
+//! - After a message from the leader, a voter rejects other candidates for the duration of the
+//!   lease.
 //! - A leader that has not heard from a quorum for that duration accepts no writes.
 //! - A heartbeat or a vote request times out after that duration.
 //!
-//! The lease must therefore exceed two round trips plus a heartbeat interval. The default lease is long enough if a round trip
-//! takes at most 250 ms.
+//! The lease must therefore exceed two round trips plus a heartbeat interval. The default lease is
+//! long enough if a round trip takes at most 250 ms.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -40,14 +45,15 @@ use crate::engine::types::TypeConfig;
 use crate::health::stall::{self, Stalls};
 use crate::peers::ROUND_TIMEOUT;
 
-/// Minimum election timeout, in round trips. One heartbeat arrives per round trip, and some may be late.
+/// Minimum election timeout, in round trips. One heartbeat arrives per round trip, and some may be
+/// late.
 const ROUND_TRIPS: u32 = 8;
 
 /// The interval at which voters call each other, independently of any reads.
 const MEASURE_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A learner checks again after this time, unless its Raft state changes sooner.
-const IDLE: Duration = Duration::from_secs(1);
+const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The tasks that trigger a node's heartbeats and elections. Dropping this value aborts them.
 pub struct Timers {
@@ -57,20 +63,20 @@ pub struct Timers {
 impl Timers {
     /// Starts the tasks.
     pub fn start(context: &Arc<Context>, stalls: &Stalls, config: &RaftConfig) -> Self {
-        let limits = Limits::of(config);
+        let timeouts = Timeouts::from_config(config);
         let mut tasks = JoinSet::new();
-        tasks.spawn(measure(context.clone(), limits));
-        let measured = context.clone();
+        tasks.spawn(measure_round_trips(context.clone(), timeouts));
+        let stall_context = context.clone();
         tasks.spawn(stall::monitor(context.clone(), stalls.clone(), move || {
-            limits.at(round_trip(&measured)).max
+            timeouts.adapted_to(round_trip(&stall_context)).max
         }));
         tasks.spawn_on(stall::wake_workers(Handle::current()), &background::handle());
-        tasks.spawn(Timer { context: context.clone(), stalls: stalls.clone(), limits }.run());
+        tasks.spawn(Timer { context: context.clone(), stalls: stalls.clone(), timeouts }.run());
         Self { tasks: Mutex::new(tasks) }
     }
 
-    /// Ends the tasks. Once this returns, neither heartbeats nor elections start. Call it before Raft stops, because Raft
-    /// reports later requests as errors.
+    /// Ends the tasks. Once this returns, neither heartbeats nor elections start. Call it before
+    /// Raft stops, because Raft reports later requests as errors.
     pub async fn stop(&self) {
         let mut tasks = std::mem::take(&mut *self.tasks.lock());
         tasks.shutdown().await;
@@ -79,14 +85,14 @@ impl Timers {
 
 /// The heartbeat interval, and the minimum and maximum election timeout.
 #[derive(Clone, Copy, Debug)]
-struct Limits {
+struct Timeouts {
     heartbeat: Duration,
     min: Duration,
     max: Duration,
 }
 
-impl Limits {
-    fn of(config: &RaftConfig) -> Self {
+impl Timeouts {
+    fn from_config(config: &RaftConfig) -> Self {
         Self {
             heartbeat: Duration::from_millis(config.heartbeat_interval_ms),
             min: Duration::from_millis(config.election_timeout_min_ms),
@@ -95,29 +101,32 @@ impl Limits {
     }
 
     /// Adapts the timeouts to a round-trip time, as far as the configuration permits.
-    fn at(self, round_trip: Duration) -> Self {
+    fn adapted_to(self, round_trip: Duration) -> Self {
         let round_trip = round_trip.min(self.min / 2);
         let min = self.min.max(ROUND_TRIPS * round_trip);
         Self { min, max: self.max.max(2 * ROUND_TRIPS * round_trip), ..self }
     }
 
-    /// The election timeout, which lies `share` of the way from the minimum to the maximum. After an election that produced no
-    /// leader, or while another candidate holds this node's vote, the timeout starts at half that value. It then doubles with
-    /// further attempts, because a slow disk may need the time.
-    fn wait(self, share: f64, tries: Option<u32>) -> Duration {
-        let whole = self.min + (self.max - self.min).mul_f64(share);
-        match tries {
-            None => whole,
-            Some(0 | 1) => whole / 2,
-            Some(2) => whole,
-            Some(_) => 2 * whole,
+    /// The election timeout, which lies the fraction `jitter` of the way from the minimum to the
+    /// maximum. After an election that produced no leader, or while another candidate holds this
+    /// node's vote, the timeout starts at half that value. It then doubles with further attempts,
+    /// because a slow disk may need the time.
+    fn election_timeout(self, jitter: f64, attempts: Option<u32>) -> Duration {
+        let full = self.min + (self.max - self.min).mul_f64(jitter);
+        match attempts {
+            None => full,
+            Some(0 | 1) => full / 2,
+            Some(2) => full,
+            Some(_) => 2 * full,
         }
     }
 
-    /// True if a leader that has had no response from a quorum for this long must pause its heartbeats. It may still reach some
-    /// voters and keep them from electing a leader that does have a quorum (openraft #2080). Pauses alternate with periods of
-    /// heartbeats. openraft's `quorum_loss_probe_interval` is fixed, whereas a pause must outlast the adaptive election timeout.
-    fn is_silent(self, unanswered: Duration) -> bool {
+    /// True if a leader that has had no response from a quorum for this long must pause its
+    /// heartbeats. It may still reach some voters and keep them from electing a leader that does
+    /// have a quorum (openraft #2080). Pauses alternate with periods of heartbeats. openraft's
+    /// `quorum_loss_probe_interval` is fixed, whereas a pause must outlast the adaptive election
+    /// timeout.
+    fn must_pause(self, unanswered: Duration) -> bool {
         let beyond = unanswered.saturating_sub(self.max);
         !beyond.is_zero() && (beyond.as_millis() / (2 * self.max).as_millis().max(1)).is_multiple_of(2)
     }
@@ -141,13 +150,13 @@ struct LastMessage {
     /// The time since then.
     quiet: Duration,
     /// True if it came from a leader and not from a candidate.
-    of_leader: bool,
+    from_leader: bool,
 }
 
 struct Timer {
     context: Arc<Context>,
     stalls: Stalls,
-    limits: Limits,
+    timeouts: Timeouts,
 }
 
 impl Timer {
@@ -160,20 +169,21 @@ impl Timer {
             let pause = match state {
                 ServerState::Leader => {
                     let since = *leads_since.get_or_insert_with(Instant::now);
-                    self.beat(since).await;
-                    self.limits.heartbeat
+                    self.send_heartbeat(since).await;
+                    self.timeouts.heartbeat
                 }
-                // A removed voter may have to lead until its removal is committed, because no other node may have the last
-                // entries.
-                ServerState::Learner if !self.may_lead().await => IDLE,
+                // A removed voter may have to lead until its removal is committed, because no other
+                // node may have the last entries.
+                ServerState::Learner if !self.may_lead().await => IDLE_INTERVAL,
                 ServerState::Follower | ServerState::Candidate | ServerState::Learner => {
                     if leads_since.take().is_some() {
                         campaign = Campaign::new();
                     }
                     self.follow(&mut campaign).await
                 }
-                ServerState::Shutdown => IDLE,
+                ServerState::Shutdown => IDLE_INTERVAL,
             };
+
             tokio::select! {
                 biased;
                 () = sleep(pause) => {}
@@ -187,15 +197,15 @@ impl Timer {
     }
 
     /// Sends a heartbeat, unless this leader is pausing or yielding.
-    async fn beat(&self, leads_since: Instant) {
+    async fn send_heartbeat(&self, leads_since: Instant) {
         if self.stalls.is_yielding() {
             return;
         }
-        let limits = self.limits.at(round_trip(&self.context));
-        let answered =
+        let timeouts = self.timeouts.adapted_to(round_trip(&self.context));
+        let since_ack =
             self.context.raft.data_metrics().borrow_watched().last_quorum_acked.map(|at| at.elapsed());
-        let unanswered = answered.unwrap_or_else(|| leads_since.elapsed());
-        if self.context.voters().len() == 1 || !limits.is_silent(unanswered) {
+        let unanswered = since_ack.unwrap_or_else(|| leads_since.elapsed());
+        if self.context.voters().len() == 1 || !timeouts.must_pause(unanswered) {
             // Fails only when Raft has ended.
             let _sent = self.context.raft.trigger().heartbeat().await;
         }
@@ -203,85 +213,105 @@ impl Timer {
 
     /// Starts an election if it is due; returns the time until the next check.
     async fn follow(&self, campaign: &mut Campaign) -> Duration {
-        // Before it knows the new cluster's membership, a node that is the only voter it knows of would simply elect itself.
+        // Before it knows the new cluster's membership, a node that is the only voter it knows of
+        // would simply elect itself.
         if !self.context.has_begun() {
-            return IDLE;
+            return IDLE_INTERVAL;
         }
-        let Some(heard) = self.heard(campaign.begun).await else { return IDLE };
-        let alone = self.context.voters() == BTreeSet::from([*self.context.raft.node_id()]);
-        let limits = self.limits.at(round_trip(&self.context));
-        let left = if alone { campaign.only_voter_left() } else { campaign.left(&heard, limits) };
-        if !left.is_zero() {
-            return left;
+
+        let Some(last_message) = self.last_message(campaign.started).await else { return IDLE_INTERVAL };
+        let is_sole_voter = self.context.voters() == BTreeSet::from([*self.context.raft.node_id()]);
+        let timeouts = self.timeouts.adapted_to(round_trip(&self.context));
+        let remaining = if is_sole_voter {
+            campaign.sole_voter_time_left()
+        } else {
+            campaign.time_left(&last_message, timeouts)
+        };
+        if !remaining.is_zero() {
+            return remaining;
         }
-        tracing::info!(quiet_ms = heard.quiet.as_millis(), "no message from a leader: starting an election");
-        campaign.ask();
-        // Fails only if Raft has stopped. Pre-vote ensures that nothing changes unless a quorum has lost the leader too.
-        let _asked = self.context.raft.trigger().elect(true).await;
-        self.limits.heartbeat
+
+        tracing::info!(
+            quiet_ms = last_message.quiet.as_millis(),
+            "no message from a leader: starting an election"
+        );
+        campaign.record_election();
+        // Fails only if Raft has stopped. Pre-vote ensures that nothing changes unless a quorum has
+        // lost the leader too.
+        let _triggered = self.context.raft.trigger().elect(true).await;
+        self.timeouts.heartbeat
     }
 
-    /// True if this node is a voter in the committed membership, even if the newest membership excludes it.
+    /// True if this node is a voter in the committed membership, even if the newest membership
+    /// excludes it.
     async fn may_lead(&self) -> bool {
         let (sender, receiver) = oneshot::channel();
         let me = *self.context.raft.node_id();
-        let asked = self.context.raft.external_request(move |state| {
+        let requested = self.context.raft.external_request(move |state| {
             let committed = state.membership_state.committed().membership().clone();
             // This node may be stopping.
             let _ = sender.send(committed.voter_ids().any(|voter| voter == me));
         });
-        asked.await.is_ok() && receiver.await.unwrap_or(false)
+        requested.await.is_ok() && receiver.await.unwrap_or(false)
     }
 
-    /// The last message that this node received as a voter. If there was none, the silence counts from `begun`.
-    async fn heard(&self, begun: Instant) -> Option<LastMessage> {
+    /// The last message that this node received as a voter. If there was none, the silence counts
+    /// from `started`.
+    async fn last_message(&self, started: Instant) -> Option<LastMessage> {
         let (sender, receiver) = oneshot::channel();
-        let asked = self.context.raft.external_request(move |state| {
+        let requested = self.context.raft.external_request(move |state| {
             let quiet = state.vote_last_modified().map(|at| at.elapsed());
             // This node may be stopping.
             let _ = sender.send((quiet, state.vote_ref().committed));
         });
-        asked.await.ok()?;
-        let (quiet, of_leader) = receiver.await.ok()?;
-        Some(LastMessage { quiet: quiet.unwrap_or_else(|| begun.elapsed()), of_leader })
+        requested.await.ok()?;
+        let (quiet, from_leader) = receiver.await.ok()?;
+        Some(LastMessage { quiet: quiet.unwrap_or_else(|| started.elapsed()), from_leader })
     }
 }
 
 /// The elections that a node started since the last message from a leader.
 struct Campaign {
-    begun: Instant,
+    started: Instant,
     /// When the last election was started.
-    asked: Option<Instant>,
-    tries: u32,
-    /// Where the timeout lies between the minimum and the maximum. It is drawn anew for each election, so that two nodes do not
-    /// keep starting elections simultaneously.
-    share: f64,
+    last_election: Option<Instant>,
+    attempts: u32,
+    /// Where the timeout lies between the minimum and the maximum. It is drawn again for each
+    /// election, so that two nodes do not keep starting elections simultaneously.
+    jitter: f64,
 }
 
 impl Campaign {
     fn new() -> Self {
-        Self { begun: Instant::now(), asked: None, tries: 0, share: draw() }
+        Self { started: Instant::now(), last_election: None, attempts: 0, jitter: random_jitter() }
     }
 
-    fn ask(&mut self) {
-        *self = Self { asked: Some(Instant::now()), tries: self.tries + 1, share: draw(), ..*self };
+    fn record_election(&mut self) {
+        *self = Self {
+            last_election: Some(Instant::now()),
+            attempts: self.attempts + 1,
+            jitter: random_jitter(),
+            ..*self
+        };
     }
 
     /// The time until the next election.
-    fn left(&mut self, heard: &LastMessage, limits: Limits) -> Duration {
-        let asked = self.asked.map(|asked| asked.elapsed());
-        if heard.of_leader && asked.is_none_or(|asked| heard.quiet < asked) {
-            (self.asked, self.tries) = (None, 0);
-            return limits.wait(self.share, None).saturating_sub(heard.quiet);
+    fn time_left(&mut self, last_message: &LastMessage, timeouts: Timeouts) -> Duration {
+        let since_election = self.last_election.map(|at| at.elapsed());
+        if last_message.from_leader && since_election.is_none_or(|since| last_message.quiet < since) {
+            self.last_election = None;
+            self.attempts = 0;
+            return timeouts.election_timeout(self.jitter, None).saturating_sub(last_message.quiet);
         }
-        let since = asked.map_or(heard.quiet, |asked| asked.min(heard.quiet));
-        limits.wait(self.share, Some(self.tries)).saturating_sub(since)
+        let since = since_election.map_or(last_message.quiet, |since| since.min(last_message.quiet));
+        timeouts.election_timeout(self.jitter, Some(self.attempts)).saturating_sub(since)
     }
 
-    /// The time until the next election on a sole voter: none at first, and a short delay if that election failed.
-    fn only_voter_left(&self) -> Duration {
-        const AGAIN: Duration = Duration::from_millis(250);
-        self.asked.map_or(Duration::ZERO, |asked| AGAIN.saturating_sub(asked.elapsed()))
+    /// The time until the next election on a sole voter: none at first, and a short delay if that
+    /// election failed.
+    fn sole_voter_time_left(&self) -> Duration {
+        const RETRY_DELAY: Duration = Duration::from_millis(250);
+        self.last_election.map_or(Duration::ZERO, |at| RETRY_DELAY.saturating_sub(at.elapsed()))
     }
 }
 
@@ -290,8 +320,8 @@ fn round_trip(context: &Context) -> Duration {
     quorum_round_trip(context.voters().len(), &context.calls.round_trips())
 }
 
-/// The time that it takes for a majority of `voters` to respond, given the round-trip times to the other voters in ascending
-/// order. A single distant voter does not affect the result.
+/// The time that it takes for a majority of `voters` to respond, given the round-trip times to the
+/// other voters in ascending order. A single distant voter does not affect the result.
 fn quorum_round_trip(voters: usize, round_trips: &[Duration]) -> Duration {
     round_trips.iter().copied().take(voters / 2).next_back().unwrap_or_default()
 }
@@ -302,35 +332,38 @@ pub fn random() -> impl rand::Rng {
 }
 
 /// A random number in `0.0..1.0`.
-fn draw() -> f64 {
+fn random_jitter() -> f64 {
     random().random_range(0.0..1.0)
 }
 
-/// Periodically calls `Confirm` on the other voters. The leader does so too, because it runs no ReadIndex rounds while stalled.
-async fn measure(context: Arc<Context>, limits: Limits) {
+/// Periodically calls `Confirm` on the other voters. The leader does so too, because it runs no
+/// ReadIndex rounds while stalled.
+async fn measure_round_trips(context: Arc<Context>, timeouts: Timeouts) {
     let mut reported = false;
     loop {
         let me = context.identity.node_id;
-        let others = context.voters();
-        let voters = others.len();
-        if others.contains(&me) {
-            let others = others.into_iter().filter(|voter| *voter != me);
-            join_all(others.map(|voter| ask(&context, voter))).await;
+        let voters = context.voters();
+        let voter_count = voters.len();
+        if voters.contains(&me) {
+            let others = voters.into_iter().filter(|voter| *voter != me);
+            join_all(others.map(|voter| probe_voter(&context, voter))).await;
         }
-        let problem = limits.problem(quorum_round_trip(voters, &context.calls.round_trips()));
+
+        let problem = timeouts.problem(quorum_round_trip(voter_count, &context.calls.round_trips()));
         if let Some(problem) = problem.as_ref().filter(|_| !reported) {
             tracing::warn!("{problem}");
         }
         reported = problem.is_some();
+
         sleep(MEASURE_INTERVAL).await;
     }
 }
 
-async fn ask(context: &Context, voter: u64) {
+async fn probe_voter(context: &Context, voter: u64) {
     if let Some(member) = context.find_member(voter)
-        && let Ok(Ok(answer)) =
+        && let Ok(Ok(response)) =
             timeout(ROUND_TIMEOUT, context.calls.confirm(&member, ConfirmRequest::default())).await
-        && let Some(mark) = &answer.state
+        && let Some(mark) = &response.state
     {
         context.agreement.compare(&context.raft, voter, mark);
     }
@@ -344,19 +377,19 @@ mod tests {
         Duration::from_millis(ms)
     }
 
-    fn usual() -> Limits {
-        Limits::of(&RaftConfig::default())
+    fn defaults() -> Timeouts {
+        Timeouts::from_config(&RaftConfig::default())
     }
 
     #[test]
     fn timeouts_grow_with_the_round_trip_time_and_never_shrink() {
         let cases = [(0, 600, 1200), (75, 600, 1200), (100, 800, 1600), (200, 1600, 3200), (900, 2400, 4800)];
         for (round_trip, min, max) in cases {
-            let limits = usual().at(ms(round_trip));
-            assert_eq!((limits.min, limits.max), (ms(min), ms(max)), "{round_trip} ms");
+            let timeouts = defaults().adapted_to(ms(round_trip));
+            assert_eq!((timeouts.min, timeouts.max), (ms(min), ms(max)), "{round_trip} ms");
         }
         let slow = RaftConfig { election_timeout_min_ms: 2000, ..RaftConfig::default() };
-        assert_eq!(Limits::of(&slow).at(ms(40)).min, ms(2000));
+        assert_eq!(Timeouts::from_config(&slow).adapted_to(ms(40)).min, ms(2000));
     }
 
     #[test]
@@ -371,41 +404,42 @@ mod tests {
 
     #[test]
     fn failed_election_is_repeated_soon_and_then_later() {
-        let waits = [None, Some(0), Some(1), Some(2), Some(3), Some(9)].map(|tries| usual().wait(0.5, tries));
+        let waits = [None, Some(0), Some(1), Some(2), Some(3), Some(9)]
+            .map(|attempts| defaults().election_timeout(0.5, attempts));
         assert_eq!(waits, [900, 450, 450, 900, 1800, 1800].map(ms));
     }
 
     #[test]
     fn leader_without_a_majority_pauses_its_heartbeats() {
         let silent =
-            [0, 1200, 1300, 3500, 3700, 5900, 6100].map(|unanswered| usual().is_silent(ms(unanswered)));
+            [0, 1200, 1300, 3500, 3700, 5900, 6100].map(|unanswered| defaults().must_pause(ms(unanswered)));
         assert_eq!(silent, [false, false, true, true, false, false, true]);
     }
 
     #[test]
     fn unusable_settings_are_reported_with_the_reason() {
         for round_trip in [0, 1, 50, 200, 250] {
-            assert_eq!(usual().problem(ms(round_trip)), None, "{round_trip} ms");
+            assert_eq!(defaults().problem(ms(round_trip)), None, "{round_trip} ms");
         }
-        let problem = usual().problem(ms(300)).expect("an answer comes after the lease of a leader");
+        let problem = defaults().problem(ms(300)).expect("an answer comes after the lease of a leader");
         for part in ["raft.election_timeout_min_ms is 600", "300 ms", "Set it to 1200 or more"] {
             assert!(problem.contains(part), "`{part}` is missing in: {problem}");
         }
         let short =
             RaftConfig { heartbeat_interval_ms: 50, election_timeout_min_ms: 150, ..RaftConfig::default() };
-        assert!(Limits::of(&short).problem(ms(60)).is_some());
+        assert!(Timeouts::from_config(&short).problem(ms(60)).is_some());
     }
 
     #[tokio::test(start_paused = true)]
     async fn follower_counts_from_the_last_message_of_its_leader() {
-        let heard = |quiet| LastMessage { quiet: ms(quiet), of_leader: true };
-        let mut campaign = Campaign { share: 0.0, ..Campaign::new() };
-        assert_eq!(campaign.left(&heard(100), usual()), ms(500));
-        campaign.ask();
-        campaign.share = 0.0;
+        let heard = |quiet| LastMessage { quiet: ms(quiet), from_leader: true };
+        let mut campaign = Campaign { jitter: 0.0, ..Campaign::new() };
+        assert_eq!(campaign.time_left(&heard(100), defaults()), ms(500));
+        campaign.record_election();
+        campaign.jitter = 0.0;
         tokio::time::advance(ms(200)).await;
-        assert_eq!(campaign.left(&heard(800), usual()), ms(100), "asked again when nobody won");
-        assert_eq!(campaign.left(&heard(50), usual()), ms(550), "the leader is there after all");
-        assert_eq!(campaign.tries, 0);
+        assert_eq!(campaign.time_left(&heard(800), defaults()), ms(100), "asked again when nobody won");
+        assert_eq!(campaign.time_left(&heard(50), defaults()), ms(550), "the leader is there after all");
+        assert_eq!(campaign.attempts, 0);
     }
 }

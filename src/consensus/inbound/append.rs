@@ -1,13 +1,14 @@
-//! Decodes incoming append requests. What happens when an entry cannot be decoded depends on the cause:
+//! Decodes incoming append requests. What happens when an entry cannot be decoded depends on the
+//! cause:
 //!
-//! - If the entry is of a kind that this release does not know, and it is committed, this node is too old to continue. It stops
-//!   serving.
-//! - If the entry is of an unknown kind but is not committed, another leader may still overwrite it. This node only rejects the
-//!   request.
+//! - If the entry is of a kind that this release does not know, and it is committed, this node is
+//!   too old to continue. It stops serving.
+//! - If the entry is of an unknown kind but is not committed, another leader may still overwrite
+//!   it. This node only rejects the request.
 //! - In all other cases the sender is at fault, and this node rejects the request.
 //!
-//! A node that rejects a request keeps serving and voting, so that a broken leader cannot take healthy nodes down. An entry that
-//! a majority rejects is never committed.
+//! A node that rejects a request keeps serving and voting, so that a broken leader cannot take
+//! healthy nodes down. An entry that a majority rejects is never committed.
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};
@@ -25,7 +26,8 @@ use crate::engine::convert::{self, Malformed};
 use crate::engine::types::{self, TypeConfig};
 use crate::replication::mark;
 
-/// The last rejection and the sender of that request. The leader keeps retrying, but the rejection is logged only once.
+/// The last rejection and the sender of that request. The leader keeps retrying, but the rejection
+/// is logged only once.
 #[derive(Clone, Default)]
 pub struct Refusals(Arc<Mutex<Option<(u64, Refused)>>>);
 
@@ -50,8 +52,8 @@ impl AppendReader {
         Self { context, from, refusals, refusal: OnceLock::new() }
     }
 
-    /// Returns the decoded request and the leader's state hash. `None` ends the stream: either the connection broke, or the
-    /// request is rejected.
+    /// Returns the decoded request and the leader's state hash. `None` ends the stream: either the
+    /// connection broke, or the request is rejected.
     pub fn read(
         &self,
         request: Result<AppendRequest, Status>,
@@ -66,19 +68,22 @@ impl AppendReader {
             let _ = self.refusal.set(Status::failed_precondition("the sender is no longer the leader"));
             return None;
         };
+
         let malformed = match decode(&request) {
             Ok(decoded) => return Some((decoded, request.state)),
             Err(malformed) => malformed,
         };
+
         let refused = Refused::of(&request, &malformed);
         // The commit index of a deposed leader is not trusted.
-        let leads = convert::required_vote(request.vote.as_ref())
+        let is_current_leader = convert::required_vote(request.vote.as_ref())
             .is_ok_and(|vote| vote >= self.context.raft.metrics().borrow_watched().vote);
-        if refused.is_final() && leads {
+        if refused.is_final() && is_current_leader {
             self.context.fault.declare(refused.to_string());
         } else if self.refusals.is_new(from, refused) {
             tracing::error!(from, "this node refuses a leader's entries: {refused}");
         }
+
         // Set once: the stream ends here.
         let _ = self.refusal.set(Status::failed_precondition(refused.to_string()));
         None
@@ -93,16 +98,21 @@ impl AppendReader {
 /// Converts a request for openraft.
 ///
 /// # Errors
-/// When a part or an entry is missing, or an entry is unreadable: see [`Refused::of`].
+/// Fails if the vote is missing, the entries have a gap, or an entry cannot be decoded.
+/// [`Refused::of`] classifies the failure.
 pub fn decode(request: &AppendRequest) -> Result<AppendEntriesRequest<TypeConfig>, Malformed> {
     let entries =
         request.entries.iter().cloned().map(convert::decode_entry).collect::<Result<Vec<_>, _>>()?;
-    // openraft does not check for gaps, and the log store fails permanently if it cannot append what openraft has accepted.
+
+    // openraft does not check for gaps, and the log store fails permanently if it cannot append
+    // what openraft has accepted.
     let first = request.prev.as_ref().map_or(0, |prev| prev.index.saturating_add(1));
-    let is_next = |(entry, place): (&types::Entry, u64)| entry.log_id.index.checked_sub(first) == Some(place);
+    let is_next =
+        |(entry, position): (&types::Entry, u64)| entry.log_id.index.checked_sub(first) == Some(position);
     if !entries.iter().zip(0..).all(is_next) {
         return Err(Malformed("list of entries with a gap"));
     }
+
     Ok(AppendEntriesRequest {
         vote: convert::required_vote(request.vote.as_ref())?,
         prev_log_id: request.prev.as_ref().map(convert::raft_log_id),
@@ -127,14 +137,16 @@ pub enum Refused {
 impl Refused {
     /// Classifies a request that failed to decode.
     pub fn of(request: &AppendRequest, malformed: &Malformed) -> Self {
-        let unread = request.entries.iter().position(|bytes| convert::decode_entry(bytes.clone()).is_err());
+        let undecodable =
+            request.entries.iter().position(|bytes| convert::decode_entry(bytes.clone()).is_err());
         // protobuf skips unknown fields: such an entry has an id but no payload.
-        let newer = unread.and_then(|place| {
+        let newer = undecodable.and_then(|position| {
             let first = request.prev.as_ref().map_or(Some(0), |prev| prev.index.checked_add(1))?;
-            let index = first.checked_add(place as u64)?;
-            let entry = Entry::decode(&request.entries[place][..]).ok()?;
+            let index = first.checked_add(position as u64)?;
+            let entry = Entry::decode(&request.entries[position][..]).ok()?;
             (entry.payload.is_none() && entry.log_id?.index == index).then_some(index)
         });
+
         match newer {
             Some(index) => {
                 let committed = request.commit.as_ref().is_some_and(|commit| commit.index >= index);

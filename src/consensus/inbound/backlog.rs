@@ -1,7 +1,8 @@
 //! Keeps a node that is catching up from receiving entries much faster than it applies them.
 //!
-//! openraft reads all committed entries that wait to be applied into memory at once. This node therefore receives entries in
-//! windows of [`WINDOW_BYTES`], and starts the next window only when it has applied what was committed before the current one.
+//! openraft reads all committed entries that wait to be applied into memory at once. This node
+//! therefore receives entries in windows of [`WINDOW_BYTES`], and starts the next window only when
+//! it has applied what was committed before the current one.
 
 use tokio::sync::{Mutex, watch};
 
@@ -16,12 +17,14 @@ pub(crate) struct Backlog(Mutex<Window>);
 #[derive(Default)]
 struct Window {
     bytes: usize,
-    /// The last entry that Raft had passed to the state machine when the window started. Applying it needs no further request.
+    /// The last entry that Raft had passed to the state machine when the window started. Applying
+    /// it needs no further request.
     committed: Option<u64>,
 }
 
 impl Backlog {
-    /// Waits until `bytes` of entries may be passed to Raft. `committed` is this node's commit index. Heartbeats never wait.
+    /// Waits until `bytes` of entries may be passed to Raft. `committed` is this node's commit
+    /// index. Heartbeats never wait.
     pub async fn admit(
         &self,
         bytes: usize,
@@ -31,6 +34,7 @@ impl Backlog {
         if bytes == 0 {
             return;
         }
+
         let mut window = self.0.lock().await;
         if window.bytes >= WINDOW_BYTES {
             // Fails only if the node has stopped.
@@ -49,7 +53,8 @@ mod tests {
 
     #[test]
     fn entries_wait_for_a_slow_state_machine_but_heartbeats_do_not() {
-        let (backlog, applied) = (Backlog::default(), watch::Sender::new(AppliedMark::default()));
+        let backlog = Backlog::default();
+        let applied = watch::Sender::new(AppliedMark::default());
         let admits =
             |bytes, committed| backlog.admit(bytes, committed, applied.subscribe()).now_or_never().is_some();
         assert!(admits(WINDOW_BYTES, None) && admits(WINDOW_BYTES, Some(10)));

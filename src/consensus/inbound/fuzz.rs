@@ -1,4 +1,5 @@
-//! Fuzz checks for decoding arbitrary bytes from peers and from the node's own log. See `dancu_node::testing::fuzz`.
+//! Fuzz checks for decoding arbitrary bytes from peers and from the node's own log. See
+//! `dancu_node::testing::fuzz`.
 
 use bytes::Bytes;
 use dancu_proto::store::{Entry, Membership, SnapshotManifest};
@@ -10,9 +11,9 @@ use crate::inbound::append;
 /// A log entry.
 pub fn entry(bytes: &[u8]) {
     if let Ok(entry) = convert::decode_entry(Bytes::copy_from_slice(bytes)) {
-        let again = Bytes::from(convert::entry(&entry).encode_to_vec());
+        let encoded = Bytes::from(convert::entry(&entry).encode_to_vec());
         assert!(
-            convert::decode_entry(again).expect("its own encoding decodes") == entry,
+            convert::decode_entry(encoded).expect("its own encoding decodes") == entry,
             "an entry changed in the round trip"
         );
     }
@@ -24,7 +25,7 @@ pub fn entry(bytes: &[u8]) {
 /// An append request of a leader.
 pub fn append(request: &dancu_proto::peer::AppendRequest) {
     match append::decode(request) {
-        Ok(read) => assert_eq!(read.entries.len(), request.entries.len(), "entries were lost"),
+        Ok(decoded) => assert_eq!(decoded.entries.len(), request.entries.len(), "entries were lost"),
         Err(malformed) => drop(append::Refused::of(request, &malformed).to_string()),
     }
 }
@@ -36,9 +37,10 @@ pub fn manifest(manifest: &SnapshotManifest) {
     }
 }
 
-pub fn membership(stated: &Membership) {
-    if let Ok(read) = convert::raft_membership(stated) {
-        let again = convert::raft_membership(&convert::membership(&read)).expect("its own encoding decodes");
-        assert!(again == read, "a membership changed in the round trip");
+pub fn membership(stored: &Membership) {
+    if let Ok(decoded) = convert::raft_membership(stored) {
+        let round_tripped =
+            convert::raft_membership(&convert::membership(&decoded)).expect("its own encoding decodes");
+        assert!(round_tripped == decoded, "a membership changed in the round trip");
     }
 }

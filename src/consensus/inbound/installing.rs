@@ -22,15 +22,17 @@ use crate::replication::progress::Progress;
 use crate::replication::receiving::POLL_INTERVAL;
 use crate::replication::snapshot;
 
-/// How long a request is held before it is rejected. The leader then repeats it, which takes bandwidth from the
-/// snapshot, so this is just below the time after which the leader would give up (`stream_end::RESPONSE_TIMEOUT`).
+/// How long a request is held before it is rejected. The leader then retries it, which takes
+/// bandwidth from the snapshot, so this is just below the time after which the leader would give up
+/// (`stream_end::RESPONSE_TIMEOUT`).
 const MAX_HOLD: Duration = Duration::from_secs(25);
 
 /// An offered snapshot.
 pub(super) enum Offered {
     /// Its data has yet to arrive.
     Arriving(Box<Incoming>),
-    /// This node already has the whole snapshot, because only the response to an earlier transfer was lost.
+    /// This node already has the whole snapshot, because only the response to an earlier transfer
+    /// was lost.
     Here(Snapshot),
 }
 
@@ -38,7 +40,7 @@ impl Offered {
     fn id(&self) -> &str {
         match self {
             Offered::Arriving(incoming) => &incoming.manifest().id,
-            Offered::Here(held) => &held.manifest().id,
+            Offered::Here(existing) => &existing.manifest().id,
         }
     }
 }
@@ -53,17 +55,21 @@ impl Inbound {
         let OfferSnapshotRequest { vote, manifest } = request;
         let vote = convert::required_vote(vote.as_ref()).map_err(|e| malformed(&e))?;
         let manifest = manifest.ok_or_else(|| Status::invalid_argument("the offer has no manifest"))?;
+
         let is_deposed = vote < self.context.raft.metrics().borrow_watched().vote;
         if is_deposed && !self.receiving.continues(&manifest.id, self.context.applied().unwrap_or(0)) {
             return Err(Status::failed_precondition("this node follows a later leader"));
         }
         self.check_supported(&manifest)?;
-        let (id, files) = (manifest.id.clone(), manifest.files.len());
-        // An installation may be in progress for a sender that lost its connection before the response.
-        let _installed = self.receiving.installing.lock().await;
-        let held = self.context.state.snapshot().filter(|held| held.manifest().id == manifest.id);
-        let (have, offered) = if let Some(held) = held {
-            (manifest.files.iter().map(|file| file.size).collect(), Offered::Here(held))
+
+        let id = manifest.id.clone();
+        let files = manifest.files.len();
+        // An installation may be in progress for a sender that lost its connection before the
+        // response.
+        let _installing = self.receiving.installing.lock().await;
+        let existing = self.context.state.snapshot().filter(|existing| existing.manifest().id == manifest.id);
+        let (have, offered) = if let Some(existing) = existing {
+            (manifest.files.iter().map(|file| file.size).collect(), Offered::Here(existing))
         } else {
             let state = self.context.state.clone();
             let mut incoming = snapshot::blocking(move || state.receive(manifest)).await?;
@@ -79,6 +85,7 @@ impl Inbound {
             self.receiving.begins(progress);
             (incoming.have().to_vec(), Offered::Arriving(Box::new(incoming)))
         };
+
         *self.offered.lock() = Some(offered);
         Ok(OfferSnapshotResponse { have })
     }
@@ -95,8 +102,9 @@ impl Inbound {
         let offered = self.offered.lock().take();
         let offered = offered.filter(|offered| offered.id() == start.id);
         let offered = offered.ok_or_else(|| Status::failed_precondition("this snapshot was not offered"))?;
+
         let metrics = &self.context.metrics;
-        let count = |bytes: usize| {
+        let count_received = |bytes: usize| {
             metrics.snapshot_received_bytes_total.inc_by(bytes as u64);
             if let Some(progress) = self.receiving.add(bytes) {
                 tracing::info!(snapshot = start.id, here = progress.said(), "receiving a snapshot");
@@ -105,12 +113,14 @@ impl Inbound {
         let vote = convert::required_vote(start.vote.as_ref()).map_err(|e| malformed(&e))?;
         let received = match offered {
             Offered::Arriving(incoming) => {
-                Offered::Arriving(snapshot::receive(*incoming, chunks, count).await?.into())
+                Offered::Arriving(snapshot::receive(*incoming, chunks, count_received).await?.into())
             }
             here @ Offered::Here(_) => here,
         };
+
         // In its own task, so that a broken connection does not waste the whole transfer.
-        let (installing, metrics) = (self.receiving.installing.clone().lock_owned().await, metrics.clone());
+        let installing = self.receiving.installing.clone().lock_owned().await;
+        let metrics = metrics.clone();
         let inbound = self.clone();
         let installed = tokio::spawn(async move {
             let is_new = matches!(received, Offered::Arriving(_));
@@ -137,9 +147,9 @@ impl Inbound {
                 self.replication.stalls.current().is_some_and(|stall| stall.cause() == StallCause::Commit);
             is_stalled && self.context.member.role() == NodeRole::Central
         };
-        let mut begun = None;
+        let mut held_since = None;
         while self.receiving.holds_entries(self.context.applied().unwrap_or(0), is_needed) {
-            if begun.get_or_insert_with(Instant::now).elapsed() >= MAX_HOLD {
+            if held_since.get_or_insert_with(Instant::now).elapsed() >= MAX_HOLD {
                 return Err(Status::unavailable("this node is receiving a snapshot from another voter"));
             }
             sleep(POLL_INTERVAL).await;
@@ -147,8 +157,8 @@ impl Inbound {
         Ok(())
     }
 
-    /// Makes this node stop serving if it does not support the cluster version of a snapshot. A snapshot contains only committed
-    /// entries, so the node could never continue.
+    /// Makes this node stop serving if it does not support the cluster version of a snapshot. A
+    /// snapshot contains only committed entries, so the node could never continue.
     fn check_supported(&self, manifest: &SnapshotManifest) -> Result<(), Status> {
         let Some(applied) = &manifest.applied else { return Ok(()) };
         let checked =
@@ -163,9 +173,10 @@ impl Inbound {
     async fn install(&self, mut vote: Vote, received: Offered) -> Result<SendSnapshotResponse, Status> {
         let snapshot = match received {
             Offered::Arriving(mut incoming) => snapshot::blocking(move || incoming.finish()).await?,
-            Offered::Here(held) => held,
+            Offered::Here(existing) => existing,
         };
         tracing::info!(snapshot = snapshot.manifest().id, "the snapshot is complete: installing it");
+
         let meta = convert::snapshot_meta(snapshot.manifest()).map_err(|e| malformed(&e))?;
         // openraft panics if a deposed leader sends a snapshot with entries of its successor.
         if meta.last_log_id.is_some_and(|last| last.leader_id > vote.leader_id) {
@@ -180,6 +191,7 @@ impl Inbound {
             {
                 return Err(Status::unavailable("this node is out of service"));
             }
+
             let offered = RaftSnapshot { meta: meta.clone(), snapshot: snapshot.clone() };
             let response =
                 self.context.raft.install_full_snapshot(vote, offered).await.map_err(unavailable)?;

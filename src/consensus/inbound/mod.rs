@@ -1,5 +1,5 @@
-//! Handles the calls of other nodes that concern consensus. The node around this crate serves the protocol, and has
-//! verified the sender and its permission before a call arrives here.
+//! Handles the calls of other nodes that concern consensus. The node around this crate serves the
+//! protocol, and has verified the sender and its permission before a call arrives here.
 //!
 //! | file | contents |
 //! |---|---|
@@ -84,7 +84,8 @@ impl Inbound {
         }
     }
 
-    /// Passes the append requests of the node `from` to Raft until `end` is canceled, and returns the responses.
+    /// Passes the append requests of the node `from` to Raft until `end` is canceled, and returns
+    /// the responses.
     pub fn append(
         self: &Arc<Self>,
         from: u64,
@@ -140,7 +141,7 @@ impl Inbound {
         }))
     }
 
-    /// Waits until Raft may have a request, and decompresses it.
+    /// Waits until a request may be passed to Raft, and decompresses it.
     async fn admit_append(
         self: Arc<Self>,
         from: u64,
@@ -189,7 +190,8 @@ impl Inbound {
         Ok(TransferLeaderResponse { refused: response.err().map(|why| why.to_string()).unwrap_or_default() })
     }
 
-    /// Records a request on an open stream, and repeats the checks whose result may have changed since it was opened.
+    /// Records a request on an open stream, and repeats the checks whose result may have changed
+    /// since it was opened.
     pub fn still_admitted(&self, from: u64) -> Result<(), Status> {
         self.replication.stalls.called_by(from);
         self.context.in_service().map_err(unavailable)?;
@@ -210,14 +212,14 @@ fn malformed(error: &Malformed) -> Status {
     Status::invalid_argument(error.to_string())
 }
 
-fn append_response(result: AppendResult<TypeConfig>, level: u32) -> AppendResponse {
+fn append_response(result: AppendResult<TypeConfig>, version: u32) -> AppendResponse {
     use append_response::Result as Answer;
-    let answer = match result {
+    let outcome = match result {
         Ok(log_id) => Answer::Done(AppendDone { log_id: log_id.as_ref().map(convert::log_id) }),
         Err(AppendError::Conflict { log_id, .. }) => Answer::Conflict(convert::log_id(&log_id)),
         Err(AppendError::HigherVote(vote)) => Answer::HigherVote(convert::vote(&vote)),
     };
-    AppendResponse { result: Some(answer), level }
+    AppendResponse { result: Some(outcome), level: version }
 }
 
 fn raft_vote_request(
@@ -225,10 +227,12 @@ fn raft_vote_request(
     request: &VoteRequest,
 ) -> Result<openraft::raft::VoteRequest<TypeConfig>, Status> {
     let vote = convert::required_vote(request.vote.as_ref()).map_err(|e| malformed(&e))?;
-    // The request does not say which leader handed over, but its successor stands in the next term. This only lifts the lease,
-    // which no read relies on.
+
+    // The request does not say which leader handed over, but its successor is a candidate in the
+    // next term. This only lifts the lease, which no read relies on.
     let predecessor = context.log.vote().filter(|held| Some(held.term) == vote.leader_id.term.checked_sub(1));
     let predecessor = predecessor.map(|held| Vote::new_committed(held.term, held.node_id));
+
     Ok(openraft::raft::VoteRequest {
         vote,
         last_log_id: request.last_log_id.as_ref().map(convert::raft_log_id),

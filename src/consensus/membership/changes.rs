@@ -1,8 +1,8 @@
-//! Adds, promotes and removes members, and transfers leadership. Only the leader does this. Adding a node is
-//! idempotent, so that deployment tools can do it on every rollout.
+//! Adds, promotes and removes members, and transfers leadership. Only the leader does this. Adding
+//! a node is idempotent, so that deployment tools can do it on every rollout.
 //!
-//! A record of the change is committed first, so that no change lacks one. A change that then fails leaves the record
-//! of the attempt.
+//! A record of the change is committed first, so that no change lacks one. A change that then fails
+//! leaves the record of the attempt.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,7 +28,8 @@ use crate::peers::client::{adopt, adopt_among};
 /// The agency id under which the cluster's own commands are stored in the request table.
 const CLUSTER_AGENCY: &str = "dancu.cluster";
 
-/// A learner may be promoted, and a voter may receive the leadership, if it is at most this many entries behind.
+/// A learner may be promoted, and a voter may receive the leadership, if it is at most this many
+/// entries behind.
 const MAX_LAG: u64 = 1000;
 
 /// How long a node has to respond and catch up before a change of voters.
@@ -54,7 +55,8 @@ fn membership_error(error: &RaftError<TypeConfig, ClientWriteError<TypeConfig>>)
     }
 }
 
-/// Requests a node's description, or assigns it an identity. In the second case its certificate must match the name in `to`.
+/// Requests a node's description, or assigns it an identity. In the second case its certificate
+/// must match the name in `to`.
 pub async fn ask(me: &Me, to: To<'_>, cluster_id: &str) -> Result<AdoptResponse, Error> {
     adopt(me, to, cluster_id).await.map_err(|status| not_adopted(to.address, &status))
 }
@@ -70,13 +72,14 @@ fn not_adopted(address: &str, status: &tonic::Status) -> Error {
 }
 
 /// The description in the response of the node at an address.
-pub fn described(answer: &AdoptResponse, address: &str) -> Result<Member, Error> {
-    let member = answer.member.clone().filter(has_valid_addresses);
+pub fn described(response: &AdoptResponse, address: &str) -> Result<Member, Error> {
+    let member = response.member.clone().filter(has_valid_addresses);
     member.ok_or_else(|| state(format!("the node at {address} did not send a valid description")))
 }
 
 impl Members {
-    /// Adds the waiting node at an address as a learner. `check` may reject the description that it gives of itself.
+    /// Adds the waiting node at an address as a learner. `check` may reject the description that it
+    /// gives of itself.
     pub async fn add(
         &self,
         address: &str,
@@ -84,12 +87,14 @@ impl Members {
         check: impl FnOnce(&Member) -> Result<(), Error>,
     ) -> Result<Member, Error> {
         let me = self.context.calls.me();
-        // Taken before the node is asked, so that the second of two identical requests sees the result of the first.
+        // Taken before the node is asked, so that the second of two identical requests sees the
+        // result of the first.
         let one_at_a_time = self.changing.lock().await;
-        let answer = ask(me, To::unknown(address), "").await?;
-        let mut member = described(&answer, address)?;
+        let response = ask(me, To::unknown(address), "").await?;
+        let mut member = described(&response, address)?;
+
         let known = self.context.find_member(member.node_id);
-        if let Some(known) = known.filter(|_| answer.cluster_id == self.context.identity.cluster_id) {
+        if let Some(known) = known.filter(|_| response.cluster_id == self.context.identity.cluster_id) {
             drop(one_at_a_time);
             if known.peer_address != address && known.peer_address != member.peer_address {
                 // An existing member at a new address.
@@ -98,19 +103,23 @@ impl Members {
             self.confirm_membership(Instant::now() + TIMEOUT).await?;
             return self.member_named(member.node_id);
         }
+
         check(&member)?;
-        if answer.cluster_id.is_empty() {
-            self.writer.version.check_supported_by(&answer, &member.name)?;
+        if response.cluster_id.is_empty() {
+            self.writer.version.check_supported_by(&response, &member.name)?;
             self.free_name(&member.name, address).await?;
             let allocate = command::Op::AllocateNode(AllocateNode { name: member.name.clone() });
             member.node_id = match self.cluster_write(allocate).await?.reply {
-                Some(reply::Reply::NodeId(id)) if defect::has(Defect::ReusedNodeId) => self.reused(id)?,
+                Some(reply::Reply::NodeId(id)) if defect::has(Defect::ReusedNodeId) => self.reused_id(id)?,
                 Some(reply::Reply::NodeId(id)) => id,
                 other => return Err(Error::refused(other)),
             };
-        } else if answer.cluster_id != self.context.identity.cluster_id {
-            return Err(state(format!("{} belongs to another cluster, {}", member.name, answer.cluster_id)));
-        } else if self.retired(member.node_id)? {
+        } else if response.cluster_id != self.context.identity.cluster_id {
+            return Err(state(format!(
+                "{} belongs to another cluster, {}",
+                member.name, response.cluster_id
+            )));
+        } else if self.is_retired(member.node_id)? {
             return Err(state(format!(
                 "{} was removed as node {}, and ids are never reused: stop it, run `dancu audit salvage`, empty its data \
                  directory, add it again",
@@ -122,14 +131,16 @@ impl Members {
                 member.name, member.node_id
             )));
         }
-        // Also for a node that has its id from an earlier request, because it may have failed to start, or still be starting.
+
+        // Also for a node that has its id from an earlier request, because it may have failed to
+        // start, or still be starting.
         let provincial =
-            self.context.known_members().into_iter().filter(|it| it.role() == NodeRole::Provincial);
+            self.context.known_members().into_iter().filter(|node| node.role() == NodeRole::Provincial);
         let to = To { address, ..To::member(member.node_id, &member) };
-        let adopted =
-            adopt_among(me, to, &self.context.identity.cluster_id, provincial.map(|it| it.name).collect())
-                .await;
+        let provincial_names = provincial.map(|node| node.name).collect();
+        let adopted = adopt_among(me, to, &self.context.identity.cluster_id, provincial_names).await;
         adopted.map_err(|status| not_adopted(address, &status))?;
+
         self.record_membership(format!("adding {} at {address}", label(&member)), by).await?;
         let adding = self.context.raft.add_learner(member.node_id, member.clone(), false);
         let added = tokio::time::timeout(TIMEOUT, adding).await;
@@ -140,10 +151,11 @@ impl Members {
         Ok(member)
     }
 
-    /// Retires an id that an earlier request allocated for this name but that belongs to no member. Either that request was
-    /// interrupted before the node received the id, or the node lost its data directory before it became a member. No other
-    /// request can be adding the node now: additions run one at a time, and a former leader's entry that is missing from this log
-    /// can no longer be committed. Fails if a member has the name.
+    /// Retires an id that an earlier request allocated for this name but that belongs to no member.
+    /// Either that request was interrupted before the node received the id, or the node lost its
+    /// data directory before it became a member. No other request can be adding the node now:
+    /// additions run one at a time, and a former leader's entry that is missing from this log can
+    /// no longer be committed. Fails if a member has the name.
     async fn free_name(&self, name: &str, address: &str) -> Result<(), Error> {
         match self.context.state.live_node_named(name)? {
             Some(id) if self.context.find_member(id).is_none() => self.retire(id).await,
@@ -159,6 +171,7 @@ impl Members {
     pub async fn confirm_membership(&self, deadline: Instant) -> Result<(), Error> {
         self.context.in_service()?;
         self.reader.pass(deadline).await?;
+
         let is_applied = |metrics: &RaftMetrics<TypeConfig>| {
             let set_at = metrics.membership_config.log_id().as_ref().map(|log_id| log_id.index);
             set_at.is_some() && set_at <= metrics.last_applied.map(|log_id| log_id.index)
@@ -184,13 +197,15 @@ impl Members {
         if member.role() != NodeRole::Central {
             return Err(state(format!("{} is provincial: only central nodes vote", member.name)));
         }
+
         let _trusted = self.context.calls.promotions.begin(id);
-        self.catch_up(&member).await?;
+        self.wait_for_catch_up(&member).await?;
         if let Some(why) = self.context.unresolved_divergence() {
             return Err(state(format!("{} cannot vote yet: {why}", member.name)));
         }
-        let with_it = &self.context.voters() | &BTreeSet::from([id]);
-        self.check_majority(&with_it, &format!("{} cannot vote yet", member.name)).await?;
+        let future_voters = &self.context.voters() | &BTreeSet::from([id]);
+        self.check_majority(&future_voters, &format!("{} cannot vote yet", member.name)).await?;
+
         let _one_at_a_time = self.changing.lock().await;
         if !self.context.is_voter(id) {
             self.record_membership(format!("promoting {}", label(&member)), by).await?;
@@ -204,12 +219,12 @@ impl Members {
         let _one_at_a_time = self.changing.lock().await;
         self.record_membership(format!("removing {}", label(member)), by).await?;
 
-        let only = BTreeSet::from([member.node_id]);
+        let ids = BTreeSet::from([member.node_id]);
         if self.context.is_voter(member.node_id) {
-            self.change(ChangeMembers::RemoveVoters(only.clone()), false).await?;
+            self.change(ChangeMembers::RemoveVoters(ids.clone()), false).await?;
         }
         if self.context.is_member(member.node_id) {
-            self.change(ChangeMembers::RemoveNodes(only), false).await?;
+            self.change(ChangeMembers::RemoveNodes(ids), false).await?;
         }
         Ok(())
     }
@@ -223,7 +238,8 @@ impl Members {
         self.check_majority(&voters, &format!("{} cannot be removed", member.name)).await
     }
 
-    /// Transfers leadership to the voter `to`, or to the most up-to-date voter when `to` is 0. Returns the new leader.
+    /// Transfers leadership to the voter `to`, or to the most up-to-date voter when `to` is 0.
+    /// Returns the new leader.
     ///
     /// # Errors
     /// [`Error::ClusterState`] when no voter is nearly up to date, or none takes over.
@@ -231,30 +247,37 @@ impl Members {
         if to == self.context.identity.node_id {
             return Ok(to);
         }
+
         let successor = match to {
-            0 => self.furthest_voter().ok_or_else(|| state("no other voter has caught up"))?,
+            0 => self.most_up_to_date_voter().ok_or_else(|| state("no other voter has caught up"))?,
             id if self.context.voters().contains(&id) => id,
             id => return Err(state(format!("node {id} does not vote"))),
         };
         let successor = self.member_named(successor)?;
-        // The leader accepts no writes during a transfer, so the transfer must not wait for a lagging successor.
-        self.caught_up(&successor)?;
+        // The leader accepts no writes during a transfer, so the transfer must not wait for a
+        // lagging successor.
+        self.check_caught_up(&successor)?;
+
         for _ in 0..TRANSFER_ATTEMPTS {
             let leader = self.offer_leadership(successor.node_id).await?;
             if leader != self.context.identity.node_id {
                 return Ok(leader);
             }
-            // One slow fsync can cost the successor its election. Writes continue while it recovers.
-            self.catch_up(&successor).await?;
+            // One slow fsync can cost the successor its election. Writes continue while it
+            // recovers.
+            self.wait_for_catch_up(&successor).await?;
         }
         Err(state(format!("{} was too slow to take over, and the leader was re-elected", successor.name)))
     }
 
-    /// Makes `successor` start an election. Returns the next leader, which may be any voter, including this node.
+    /// Makes `successor` start an election. Returns the next leader, which may be any voter,
+    /// including this node.
     async fn offer_leadership(&self, successor: u64) -> Result<u64, Error> {
-        let (me, term) = (self.context.identity.node_id, self.context.term());
+        let me = self.context.identity.node_id;
+        let term = self.context.term();
         let fatal = |e: openraft::errors::Fatal<_>| Error::Fault(e.to_string());
         self.context.raft.trigger().transfer_leader(successor).await.map_err(fatal)?;
+
         let is_decided = |metrics: &RaftMetrics<TypeConfig>| {
             metrics.current_leader.is_some_and(|id| id != me || metrics.current_term > term)
         };
@@ -269,7 +292,7 @@ impl Members {
         })
     }
 
-    fn furthest_voter(&self) -> Option<u64> {
+    fn most_up_to_date_voter(&self) -> Option<u64> {
         let voters = self.context.voters();
         let watch = self.context.raft.metrics();
         let metrics = watch.borrow_watched();
@@ -278,8 +301,9 @@ impl Members {
         others.max_by_key(|(_, matched)| matched.map(|log_id| log_id.index)).map(|(id, _)| *id)
     }
 
-    /// Waits a few seconds for a member to catch up, because it may have been added, or this leader elected, only a moment ago.
-    async fn catch_up(&self, member: &Member) -> Result<(), Error> {
+    /// Waits a few seconds for a member to catch up, because it may have been added, or this leader
+    /// elected, only a moment ago.
+    async fn wait_for_catch_up(&self, member: &Member) -> Result<(), Error> {
         // Only the leader has replication metrics.
         let is_decided = |metrics: &RaftMetrics<TypeConfig>| {
             metrics.replication.is_none()
@@ -293,10 +317,10 @@ impl Members {
                 .metrics(is_decided, "a member that has caught up")
                 .await,
         );
-        self.caught_up(member)
+        self.check_caught_up(member)
     }
 
-    fn caught_up(&self, member: &Member) -> Result<(), Error> {
+    fn check_caught_up(&self, member: &Member) -> Result<(), Error> {
         let watch = self.context.raft.metrics();
         match lag(&watch.borrow_watched(), member.node_id) {
             Some(entries) if entries <= MAX_LAG => Ok(()),
@@ -308,22 +332,29 @@ impl Members {
         }
     }
 
-    /// Rejects a change of voters that would block all writes. A quorum of the new voters must acknowledge a request sent from now on,
-    /// and the whole log as it is now. An earlier response, or a lag of few entries, proves nothing: an entry may be megabytes.
+    /// Rejects a change of voters that would block all writes. A quorum of the new voters must
+    /// acknowledge a request sent from now on, and the whole log as it is now. An earlier response,
+    /// or a lag of few entries, proves nothing: an entry may be megabytes.
     async fn check_majority(&self, voters: &BTreeSet<u64>, what: &str) -> Result<(), Error> {
-        let (me, begun, end) =
-            (self.context.identity.node_id, Instant::now(), self.context.log.last().map(|id| id.index));
-        let enough = |metrics: &RaftMetrics<TypeConfig>| {
-            let heard = |id: &u64| metrics.heartbeat.as_ref().and_then(|all| all.get(id).copied().flatten());
+        let me = self.context.identity.node_id;
+        let started = Instant::now();
+        let log_end = self.context.log.last().map(|id| id.index);
+
+        let has_quorum = |metrics: &RaftMetrics<TypeConfig>| {
+            let last_response =
+                |id: &u64| metrics.heartbeat.as_ref().and_then(|all| all.get(id).copied().flatten());
             let matched = |id: &u64| Some((*metrics.replication.as_ref()?.get(id)?)?.index);
-            let is_current =
-                |id: &u64| heard(id).is_some_and(|at| at.elapsed() <= begun.elapsed()) && matched(id) >= end;
-            let answers = |id: &&u64| **id == me || is_current(id);
-            voters.iter().filter(answers).count() > voters.len() / 2
+            let is_current = |id: &u64| {
+                last_response(id).is_some_and(|at| at.elapsed() <= started.elapsed())
+                    && matched(id) >= log_end
+            };
+            let responds = |id: &&u64| **id == me || is_current(id);
+            voters.iter().filter(responds).count() > voters.len() / 2
         };
+
         let wait = self.context.raft.wait(Some(CATCH_UP_TIMEOUT));
-        let answered = wait.metrics(enough, "responses of the future voters").await;
-        answered.map(drop).map_err(|_| {
+        let responded = wait.metrics(has_quorum, "responses of the future voters").await;
+        responded.map(drop).map_err(|_| {
             state(format!(
                 "{what}: no majority of the {} future voters responds and has the whole log. Bring the others back, or let them \
                  catch up; `dancu cluster status` shows them",
@@ -361,25 +392,26 @@ impl Members {
         self.commit_for(by, command::Op::RecordMembership(change)).await
     }
 
-    /// Commits an operator's change, as the leader. It is never shed, so no other node can crowd it out.
+    /// Commits an operator's change, as the leader. It is never shed, so no other node can crowd it
+    /// out.
     pub async fn commit_for(&self, by: &Sender, op: command::Op) -> Result<(), Error> {
         let command = Command { op: Some(op), sender: Some(by.clone()), ..Command::default() };
         let proposed = tokio::time::timeout(TIMEOUT, self.writer.proposer.propose_unshed(command)).await;
-        let late = |_| state("no majority has confirmed the change yet; check `dancu cluster status`");
-        match proposed.map_err(late)?.map_err(not_committed)?.reply {
+        let timed_out = |_| state("no majority has confirmed the change yet; check `dancu cluster status`");
+        match proposed.map_err(timed_out)?.map_err(not_committed)?.reply {
             Some(reply::Reply::PolicyChanged(_)) => Ok(()),
             other => Err(Error::refused(other)),
         }
     }
 
-    fn retired(&self, id: u64) -> Result<bool, Error> {
+    fn is_retired(&self, id: u64) -> Result<bool, Error> {
         Ok(self.context.state.node(id)?.is_some_and(|row| row.retired))
     }
 
     /// For the injected bug `ReusedNodeId`: the highest retired id, or `new` if there is none.
-    fn reused(&self, new: u64) -> Result<u64, Error> {
+    fn reused_id(&self, new: u64) -> Result<u64, Error> {
         for id in (1..new).rev() {
-            if self.retired(id)? {
+            if self.is_retired(id)? {
                 return Ok(id);
             }
         }
@@ -398,7 +430,7 @@ impl Members {
     }
 }
 
-/// The error for an idempotent command, which the next leader may repeat.
+/// The error for an idempotent command, which the next leader may retry.
 pub fn not_committed(error: ProposeError) -> Error {
     match error {
         ProposeError::InDoubt(why) => state(why),

@@ -25,28 +25,33 @@ impl Members {
         }
     }
 
-    /// Waits until one of the initial members is the leader. The error lists the members that do not respond.
+    /// Waits until one of the initial members is the leader. The error lists the members that do
+    /// not respond.
     pub async fn first_leader(&self, members: &[Member], deadline: Instant) -> Result<(), Error> {
         // The last quarter of the time until the deadline is reserved for diagnosing a failure.
         let quarter = deadline.saturating_duration_since(Instant::now()) / 4;
         let wait = self.context.raft.wait(Some(3 * quarter));
-        // Before the first election, a node that forms a cluster considers itself the leader of term 0.
-        let led = |metrics: &RaftMetrics<_>| metrics.current_term > 0 && metrics.current_leader.is_some();
-        if wait.metrics(led, "a first leader").await.is_ok() {
+        // Before the first election, a node that forms a cluster considers itself the leader of
+        // term 0.
+        let has_leader =
+            |metrics: &RaftMetrics<_>| metrics.current_term > 0 && metrics.current_leader.is_some();
+        if wait.metrics(has_leader, "a first leader").await.is_ok() {
             return Ok(());
         }
+
         let others = members.iter().filter(|member| member.node_id != self.context.identity.node_id);
-        let asked = others.map(|member| async move {
-            let answer =
+        let probes = others.map(|member| async move {
+            let response =
                 timeout(quarter / 2, self.context.calls.confirm(member, ConfirmRequest::default())).await;
-            let why = match answer {
+            let why = match response {
                 Ok(Ok(_)) => return None,
                 Ok(Err(status)) => status.message().to_owned(),
                 Err(_) => "no response in time".to_owned(),
             };
             Some(format!("{} at {} ({why})", member.name, member.peer_address))
         });
-        let missing: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
+        let missing: Vec<_> = join_all(probes).await.into_iter().flatten().collect();
+
         let missing = match missing.is_empty() {
             true => "all nodes respond, so there should be a leader soon".to_owned(),
             false => format!("not reached by {}: {}", self.context.identity.name, missing.join(", ")),

@@ -1,4 +1,5 @@
-//! Who the members are: changing them, finding them at new addresses, and verifying that a caller is one of them.
+//! Who the members are: changing them, finding them at new addresses, and verifying that a caller
+//! is one of them.
 //!
 //! | file | contents |
 //! |---|---|
@@ -60,7 +61,7 @@ impl Members {
     }
 }
 
-/// Is called with a learner that claims to remember more of this node than its data directory has.
+/// A callback for a learner that claims to remember more of this node than its data directory has.
 pub type OnLearnerReport = Box<dyn Fn(&Peer) + Send + Sync>;
 
 /// The handle for verifying the senders of calls.

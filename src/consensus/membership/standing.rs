@@ -1,8 +1,9 @@
 //! Classifies the sender of a peer call.
 //!
-//! A node learns of a promotion from the log, so a new or lagging node may have to follow a leader that it does not know as a
-//! voter. It does so only if one of the voters that it knows has voted for that node, or if no quorum of them responds at all. It
-//! never does so for a node that it knows to be provincial or removed, whichever id that node claims.
+//! A node learns of a promotion from the log, so a new or lagging node may have to follow a leader
+//! that it does not know as a voter. It does so only if one of the voters that it knows has voted
+//! for that node, or if no quorum of them responds at all. It never does so for a node that it
+//! knows to be provincial or removed, whichever id that node claims.
 
 use std::fmt;
 use std::time::Duration;
@@ -12,12 +13,14 @@ use dancu_store::storage::error::StorageError;
 
 use super::PeerVerifier;
 
-/// A node that no quorum has confirmed for this long may have missed a change of members. Rounds run twice a second.
+/// A node that no quorum has confirmed for this long may have missed a change of members. ReadIndex
+/// rounds run twice a second.
 const OUT_OF_DATE: Duration = Duration::from_millis(1500);
-/// A voter that has not responded for this long may have been replaced.
-const SILENT: Duration = Duration::from_secs(3);
 
-/// What a node is to this cluster, as far as this node knows.
+/// A voter that has not responded for this long may have been replaced.
+const SILENCE_THRESHOLD: Duration = Duration::from_secs(3);
+
+/// A node's relationship to this cluster, as far as this node knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
     Voter,
@@ -62,11 +65,12 @@ impl fmt::Display for Peer {
 }
 
 impl PeerVerifier {
-    /// Classifies the node with this id. `certified` is the name in its certificate, which the caller must compare with the result.
-    pub fn classify(&self, id: u64, certified: Option<&str>) -> Result<Peer, StorageError> {
+    /// Classifies the node with this id. `certificate_name` is the name in its certificate, which
+    /// the caller must compare with the result.
+    pub fn classify(&self, id: u64, certificate_name: Option<&str>) -> Result<Peer, StorageError> {
         let mut peer = match self.as_member(id) {
             Some(member) => member,
-            None => self.as_outsider(id, certified.unwrap_or_default())?,
+            None => self.as_outsider(id, certificate_name.unwrap_or_default())?,
         };
         if matches!(peer.standing, Standing::Learner | Standing::Stranger) {
             let is_new = !self.context.has_begun() || self.context.membership_id().is_none();
@@ -86,11 +90,15 @@ impl PeerVerifier {
         })
     }
 
-    fn as_outsider(&self, id: u64, certified: &str) -> Result<Peer, StorageError> {
+    fn as_outsider(&self, id: u64, certificate_name: &str) -> Result<Peer, StorageError> {
         let Some(row) = self.context.state.node(id)? else {
-            let is_provincial = self.is_provincial_name(certified)?;
-            return Ok(Peer { is_provincial, ..Peer::new(id, certified.to_owned(), Standing::Stranger) });
+            let is_provincial = self.is_provincial_name(certificate_name)?;
+            return Ok(Peer {
+                is_provincial,
+                ..Peer::new(id, certificate_name.to_owned(), Standing::Stranger)
+            });
         };
+
         let standing = if row.retired { Standing::Removed } else { Standing::Stranger };
         // A recovery can make any node of the earlier cluster the first voter.
         Ok(Peer {
@@ -114,9 +122,12 @@ impl PeerVerifier {
     /// True unless the voters show that they have not elected this node.
     fn may_be_elected(&self, id: u64) -> bool {
         let mut responses = self.context.calls.last_responses();
-        responses.retain(|voter, response| response.at.elapsed() < SILENT && self.context.is_voter(*voter));
+        responses.retain(|voter, response| {
+            response.at.elapsed() < SILENCE_THRESHOLD && self.context.is_voter(*voter)
+        });
         let responds = |voter: &u64| *voter == self.context.identity.node_id || responses.contains_key(voter);
         responses.values().any(|response| response.voted_for == Some(id))
-            || (self.reader.barrier.unconfirmed_for() > SILENT && !self.context.is_majority(responds))
+            || (self.reader.barrier.unconfirmed_for() > SILENCE_THRESHOLD
+                && !self.context.is_majority(responds))
     }
 }

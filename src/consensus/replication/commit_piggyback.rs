@@ -1,14 +1,16 @@
 //! Piggybacks the commit index on the next AppendEntries.
 //!
-//! openraft notifies each follower of a commit immediately, in a separate request if there are no entries to send. That doubles
-//! the number of messages, and each message wakes a connection, openraft's main task and a disk queue on both sides.
+//! openraft notifies each follower of a commit immediately, in a separate request if there are no
+//! entries to send. That doubles the number of messages, and each message wakes a connection,
+//! openraft's main task and a disk queue on both sides.
 //!
-//! This adapter briefly holds such an empty request back. If a request with entries follows, the adapter drops
-//! the empty request, because the new one carries the same or a higher commit index. Reads are not delayed:
-//! when the leader gives a node a read index that it has not sent to that node yet, it releases the request.
+//! This adapter briefly holds such an empty request back. If a request with entries follows, the
+//! adapter drops the empty request, because the new one carries the same or a higher commit index.
+//! Reads are not delayed: when the leader gives a node a read index that it has not sent to that
+//! node yet, it releases the request.
 //!
-//! openraft gets no response to a dropped request. That is safe, because openraft identifies a response by its
-//! log id and does not count responses.
+//! openraft gets no response to a dropped request. That is safe, because openraft identifies a
+//! response by its log id and does not count responses.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -22,12 +24,14 @@ use tokio::sync::watch;
 
 use crate::engine::types::TypeConfig;
 
-/// How long a commit index may wait for entries. A follower that serves no reads lags by at most this long.
+/// How long a commit index may wait for entries. A follower that serves no reads lags by at most
+/// this long.
 const MAX_DELAY: Duration = Duration::from_millis(10);
 
 type Request = AppendEntriesRequest<TypeConfig>;
 
-/// The highest read index that this node, as the leader, has given to each other node. Cheap to clone.
+/// The highest read index that this node, as the leader, has given to each other node. Cheap to
+/// clone.
 #[derive(Clone, Default)]
 pub struct ReadIndexes(Arc<Mutex<BTreeMap<u64, watch::Sender<u64>>>>);
 
@@ -69,7 +73,8 @@ struct Coalescer<S> {
 impl<S: Stream<Item = Request> + Unpin> Coalescer<S> {
     async fn next(&mut self) -> Option<Request> {
         let mut request = self.requests.next().await?;
-        // The first request is sent immediately, because it may be a probe for the end of the follower's log.
+        // The first request is sent immediately, because it may be a probe for the end of the
+        // follower's log.
         if let Some(sent_commit) = self.sent_commit
             && request.entries.is_empty()
         {
@@ -139,27 +144,27 @@ mod tests {
     async fn commit_index_waits_briefly_for_entries() {
         let (send, requests) = mpsc::unbounded_channel();
         let read_indexes = ReadIndexes::default();
-        let mut riding = pin!(coalesce(UnboundedReceiverStream::new(requests), read_indexes.watch(2)));
+        let mut coalesced = pin!(coalesce(UnboundedReceiverStream::new(requests), read_indexes.watch(2)));
         let begun = Instant::now();
         send.send(request(None, 1)).unwrap();
-        assert_eq!(seen(riding.next().await), Some((None, 1)), "the first goes at once");
+        assert_eq!(seen(coalesced.next().await), Some((None, 1)), "the first goes at once");
         send.send(request(Some(2), 1)).unwrap();
-        assert_eq!(seen(riding.next().await), Some((Some(2), 1)));
+        assert_eq!(seen(coalesced.next().await), Some((Some(2), 1)));
 
         send.send(request(None, 2)).unwrap();
-        assert!(poll!(riding.next()).is_pending());
+        assert!(poll!(coalesced.next()).is_pending());
         send.send(request(Some(3), 2)).unwrap();
-        assert_eq!(seen(riding.next().await), Some((Some(3), 2)), "both in one");
+        assert_eq!(seen(coalesced.next().await), Some((Some(3), 2)), "both in one");
         assert_eq!(begun.elapsed(), Duration::ZERO);
 
         send.send(request(None, 3)).unwrap();
-        assert_eq!(seen(riding.next().await), Some((None, 3)), "alone, when nothing else comes");
+        assert_eq!(seen(coalesced.next().await), Some((None, 3)), "alone, when nothing else comes");
         assert!(begun.elapsed() >= MAX_DELAY);
 
         send.send(request(None, 4)).unwrap();
         drop(send);
-        assert_eq!(seen(riding.next().await), Some((None, 4)), "the last one is not lost");
-        assert_eq!(seen(riding.next().await), None);
+        assert_eq!(seen(coalesced.next().await), Some((None, 4)), "the last one is not lost");
+        assert_eq!(seen(coalesced.next().await), None);
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,13 +1,15 @@
-//! The *mark* of an append request: an entry that the leader has applied, with the hash of its state after that entry. The
-//! receiver compares the hash before it acknowledges later entries (`inbound::acknowledging`).
+//! The *mark* of an append request: an entry that the leader has applied, with the hash of its
+//! state after that entry. The receiver compares the hash before it acknowledges later entries
+//! (`inbound::acknowledging`).
 //!
-//! A mark can only withhold an acknowledgment. **It never tells Raft what is committed.** Seconds may pass between Raft creating
-//! a request and this layer adding the mark. By then the sender may be deposed, and may have applied entries that replaced those
-//! in the request. Their term does not reveal this, because a successor also commits entries of earlier terms (figure 8 of the
-//! Raft paper).
+//! A mark can only withhold an acknowledgment. **It never tells Raft what is committed.** Seconds
+//! may pass between Raft creating a request and this layer adding the mark. By then the sender may
+//! be deposed, and may have applied entries that replaced those in the request. Their term does not
+//! reveal this, because a successor also commits entries of earlier terms (figure 8 of the Raft
+//! paper).
 //!
-//! Releases up to 0.5.0 send their latest applied entry, and raise the commit index to the mark that they receive. Both
-//! functions here are safe with such a peer.
+//! Releases up to 0.5.0 send their latest applied entry, and raise the commit index to the mark
+//! that they receive. Both functions here are safe with such a peer.
 
 use std::cmp::Ordering;
 
@@ -19,8 +21,9 @@ use crate::engine::agreement::Agreement;
 
 /// The mark for a request with this commit index. It is never beyond that index.
 ///
-/// A new leader's first requests may have no commit index, and so no mark. They carry no write of that leader, which decides
-/// writes only after it has committed an entry and a quorum has its state (`proposer::decisions`).
+/// A new leader's first requests may have no commit index, and so no mark. They carry no write of
+/// that leader, which decides writes only after it has committed an entry and a quorum has its
+/// state (`writes::proposer::decisions`).
 pub fn outgoing(agreement: &Agreement, commit: Option<LogId>) -> Option<StateMark> {
     if raises_commit() {
         return agreement.mark();
@@ -28,16 +31,19 @@ pub fn outgoing(agreement: &Agreement, commit: Option<LogId>) -> Option<StateMar
     agreement.mark_upto(commit?)
 }
 
-/// Removes a mark that this node must not wait for. Returns `None` if the mark shows that the sender has been deposed.
+/// Removes a mark that this node must not wait for. Returns `None` if the mark shows that the
+/// sender has been deposed.
 pub fn incoming(mut request: AppendRequest) -> Option<AppendRequest> {
     let applied = request.state.as_ref().and_then(|mark| mark.applied);
     let Some((applied, vote)) = applied.zip(request.vote) else { return Some(request) };
+
     let is_beyond_commit = Some(applied.index) > request.commit.map(|id| id.index);
     match (applied.term, applied.leader_id).cmp(&(vote.term, vote.node_id)) {
         Ordering::Greater if !defect::has(Defect::CommitFromMark) => return None,
         _ if is_beyond_commit && raises_commit() => request.commit = Some(applied),
-        // Every newly elected 0.5.0 leader sends such a mark, so the request must not be dropped. Nor can this node wait for that
-        // entry, because it may learn of its commit only after the leader has the acknowledgment.
+        // Every newly elected 0.5.0 leader sends such a mark, so the request must not be dropped.
+        // Nor can this node wait for that entry, because it may learn of its commit only after the
+        // leader has the acknowledgment.
         Ordering::Less if is_beyond_commit => request.state = None,
         // The leader has sent the commit index of that entry, or is about to.
         _ => {}
@@ -82,7 +88,9 @@ mod tests {
 
     #[test]
     fn incoming_mark_never_changes_what_raft_receives() {
-        let (kept, removed, dropped) = (Some(true), Some(false), None);
+        let kept = Some(true);
+        let removed = Some(false);
+        let dropped = None;
         for (commit, applied, expected) in [
             (Some(id(2, 3, 12)), id(1, 1, 10), kept),
             (Some(id(2, 3, 12)), id(2, 3, 14), kept),

@@ -1,4 +1,5 @@
-//! Gets the leader's log to the other nodes, and a snapshot to those for which the log does not reach back far enough.
+//! Replicates the leader's log to the other nodes, and sends a snapshot to those for which the log
+//! does not reach back far enough.
 //!
 //! | file | contents |
 //! |---|---|
@@ -43,8 +44,8 @@ use crate::reads::leadership::AdvertisedCommit;
 use crate::writes::bulk::credit::Credit;
 use crate::writes::bulk::followers::Followers;
 
-/// What the networks of a node share. It exists before the Raft instance, which owns those networks, and so before
-/// the `Context`. Cheap to clone.
+/// What the networks of a node share. It exists before the Raft instance, which owns those
+/// networks, and so before the `Context`. Cheap to clone.
 #[derive(Clone)]
 pub struct Replication {
     pub(crate) state: StateStore,

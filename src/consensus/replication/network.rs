@@ -2,13 +2,15 @@
 //!
 //! openraft creates a separate [`Network`] for each target node and each purpose:
 //!
-//! - Entries are pipelined on an append stream, which has its own connection and stays open until openraft drops it.
-//! - Heartbeats use another stream that stays open. openraft treats each heartbeat as a separate call, but the stream saves the
-//!   cost of setting up a call.
-//! - Each vote request gets a new `Network`. These instances share one open connection to the target node, so that a vote request
-//!   does not have to wait for a handshake.
+//! - Entries are pipelined on an append stream, which has its own connection and stays open until
+//!   openraft drops it.
+//! - Heartbeats use another stream that stays open. openraft treats each heartbeat as a separate
+//!   call, but the stream saves the cost of setting up a call.
+//! - Each vote request gets a new `Network`. These instances share one open connection to the
+//!   target node, so that a vote request does not have to wait for a handshake.
 //!
-//! openraft never cancels a request in flight, not even when it stops. Timeouts and shutdown are therefore enforced here.
+//! openraft never cancels a request in flight, not even when it stops. Timeouts and shutdown are
+//! therefore enforced here.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -60,7 +62,7 @@ pub(crate) type AppendResult = Result<openraft::raft::AppendResult<TypeConfig>, 
 pub struct NetworkFactory(pub Replication);
 
 impl NetworkFactory {
-    fn network(&self, target: u64, node: &Member, appends: Appends) -> Network {
+    fn network(&self, target: u64, node: &Member, append_mode: AppendMode) -> Network {
         let Self(replication) = self;
         let is_provincial = node.role() == NodeRole::Provincial;
         let keep_alive = if is_provincial { BULK_KEEP_ALIVE } else { KEEP_ALIVE };
@@ -73,8 +75,8 @@ impl NetworkFactory {
             member: node.clone(),
             client,
             urgent,
-            appends,
-            kept: None,
+            append_mode,
+            heartbeat_stream: None,
             is_reported: false,
             check,
             replication: replication.clone(),
@@ -86,17 +88,17 @@ impl RaftNetworkFactory<TypeConfig> for NetworkFactory {
     type Network = Network;
 
     async fn new_client(&mut self, target: u64, node: &Member) -> Network {
-        self.network(target, node, Appends::Streamed)
+        self.network(target, node, AppendMode::Streamed)
     }
 
     async fn new_heartbeat_client(&mut self, target: u64, node: &Member) -> Network {
-        self.network(target, node, Appends::OneByOne)
+        self.network(target, node, AppendMode::OneByOne)
     }
 }
 
 /// How a network sends append requests.
 #[derive(Clone, Copy)]
-enum Appends {
+enum AppendMode {
     /// Pipelined on one stream.
     Streamed,
     /// One at a time, for heartbeats.
@@ -111,10 +113,11 @@ pub struct Network {
     client: Result<Client, String>,
     /// The node's shared connection, for heartbeats and votes.
     urgent: Result<Client, String>,
-    appends: Appends,
+    append_mode: AppendMode,
     /// The stream kept open between heartbeats.
-    kept: Option<PersistentStream<peer::AppendRequest, peer::AppendResponse>>,
-    /// Whether this network has reported that its node needs a snapshot. openraft uses it for all attempts.
+    heartbeat_stream: Option<PersistentStream<peer::AppendRequest, peer::AppendResponse>>,
+    /// Whether this network has reported that its node needs a snapshot. openraft uses it for all
+    /// attempts.
     is_reported: bool,
     check: ResponseCheck,
     replication: Replication,
@@ -130,7 +133,7 @@ impl Network {
     }
 
     /// Returns the client for a vote request, or an error if this node must not ask for votes.
-    async fn stand(&self) -> Result<Client, RPCError<TypeConfig>> {
+    async fn vote_client(&self) -> Result<Client, RPCError<TypeConfig>> {
         // The other voters must first have told this node what they remember of it.
         self.replication.incarnations.compared().await;
         if self.replication.history.may_lead() && self.replication.stalls.refusal().is_none() {
@@ -147,27 +150,33 @@ impl Network {
         mut requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     ) -> Result<BoxStream<'static, AppendResult>, RPCError<TypeConfig>> {
         let Some(first) = requests.next().await else { return Ok(Box::pin(futures::stream::empty())) };
-        // A yielding leader must stay silent, and retries of a rejected or broken stream would act as heartbeats.
+        // A yielding leader must stay silent, and retries of a rejected or broken stream would act
+        // as heartbeats.
         if self.replication.stalls.is_yielding() {
             return Err(RPCError::Unreachable(Unreachable::from_string("this leader yields")));
         }
-        let (mut client, vote) = (self.client()?, convert::vote(&first.vote));
+
+        let mut client = self.client()?;
+        let vote = convert::vote(&first.vote);
         let matched = first.prev_log_id.map(|id| id.index);
         let requests = futures::stream::iter([first]).chain(requests);
         if defect::has(Defect::AckBeforeCommit) {
             return Ok(premature_acks(client, requests, self.replication.advertised.clone()));
         }
+
         let requests = commit_piggyback::coalesce(requests, self.replication.read_indexes.watch(self.target));
         #[cfg(debug_assertions)]
         let requests = requests.then(hooks::sending);
         let sent = Arc::new(AtomicU64::new(0));
         let unanswered = Arc::new(Mutex::new(VecDeque::new()));
-        let (counted, queue, replication) = (sent.clone(), unanswered.clone(), self.replication.clone());
+        let counter = sent.clone();
+        let queue = unanswered.clone();
+        let replication = self.replication.clone();
         let stream = self.replication.followers.open();
         let is_provincial = self.member.role() == NodeRole::Provincial;
         let sending = Arc::downgrade(&stream);
         let requests = requests.then(move |request| {
-            counted.fetch_add(1, Ordering::Relaxed);
+            counter.fetch_add(1, Ordering::Relaxed);
             queue.lock().push_back(Sent::entries(&request));
             let request = marked_request(&request, &replication);
             sending.upgrade().inspect(|it| it.sent(request.entries.iter().map(Bytes::len).sum()));
@@ -180,28 +189,31 @@ impl Network {
                 }
             }
         });
-        let answers =
-            limited(RESPONSE_TIMEOUT, &self.replication.stopping, answered(client.append(requests))).await?;
-        let (check, replication, target) = (self.check, self.replication.clone(), self.target);
-        let answers = answers.map(move |answer| {
-            let answer = answer.map_err(|status| failed(&status))?;
-            replication.calls.offers.record(target, answer.level);
-            let (answer, sent) = (append_answer(answer)?, unanswered.lock().pop_front());
-            check.append(&replication, sent, &answer)?;
-            if let Ok(Some(id)) = &answer {
+
+        let call = response_of(client.append(requests));
+        let responses = with_timeout(RESPONSE_TIMEOUT, &self.replication.stopping, call).await?;
+
+        let check = self.check;
+        let replication = self.replication.clone();
+        let target = self.target;
+        let responses = responses.map(move |response| {
+            let response = response.map_err(|status| rpc_error(&status))?;
+            replication.calls.offers.record(target, response.level);
+            let response = append_result(response)?;
+            let sent = unanswered.lock().pop_front();
+            check.append(&replication, sent, &response)?;
+            if let Ok(Some(id)) = &response {
                 replication.incarnations.acknowledged(target, vote, convert::log_id(id));
             }
-            if let Ok(matched) = &answer {
+            if let Ok(matched) = &response {
                 stream.acknowledged(matched.map_or(0, |id| id.index));
             }
-            Ok(answer)
+            Ok(response)
         });
-        let answers = until_purged(
-            with_response_limit(answers, sent),
-            matched,
-            self.replication.purge_upto.subscribe(),
-        );
-        Ok(Box::pin(answers.take_until(self.replication.stopping.clone().cancelled_owned())))
+
+        let responses = with_response_limit(responses, sent);
+        let responses = until_purged(responses, matched, self.replication.purge_upto.subscribe());
+        Ok(Box::pin(responses.take_until(self.replication.stopping.clone().cancelled_owned())))
     }
 
     /// Warns once if a node that has followed this leader needs a snapshot.
@@ -224,22 +236,24 @@ impl Network {
         let sent = Sent::heartbeat(&request);
         let max_part = self.replication.credit.part();
         let request = peer::AppendRequest { max_part, ..marked_request(&request, &self.replication) };
-        let exchanged = match self.kept.take() {
+
+        let exchanged = match self.heartbeat_stream.take() {
             Some(stream) => stream.exchange(request).await,
             None => {
                 let mut client = self.urgent()?;
                 PersistentStream::open(|requests| async move { client.append(requests).await }, request).await
             }
         };
-        let (answer, stream) = exchanged.map_err(|status| failed(&status))?;
-        self.replication.calls.offers.record(self.target, answer.level);
-        let answer = append_answer(answer)?;
-        self.check.append(&self.replication, Some(sent), &answer)?;
-        if answer.is_ok() {
+        let (response, stream) = exchanged.map_err(|status| rpc_error(&status))?;
+
+        self.replication.calls.offers.record(self.target, response.level);
+        let response = append_result(response)?;
+        self.check.append(&self.replication, Some(sent), &response)?;
+        if response.is_ok() {
             // After a rejection the peer closes its side, so only a successful stream is kept.
-            self.kept = Some(stream);
+            self.heartbeat_stream = Some(stream);
         }
-        Ok(answer)
+        Ok(response)
     }
 }
 
@@ -248,27 +262,28 @@ fn usable(client: &Result<Client, String>) -> Result<Client, RPCError<TypeConfig
 }
 
 /// Awaits the response of a unary call.
-async fn answered<T>(
+async fn response_of<T>(
     call: impl Future<Output = Result<tonic::Response<T>, Status>>,
 ) -> Result<T, RPCError<TypeConfig>> {
-    call.await.map(tonic::Response::into_inner).map_err(|status| failed(&status))
+    call.await.map(tonic::Response::into_inner).map_err(|status| rpc_error(&status))
 }
 
 /// Cancels a call when its timeout expires or this node stops.
-async fn limited<T>(
+async fn with_timeout<T>(
     limit: Duration,
     stopping: &CancellationToken,
     call: impl Future<Output = Result<T, RPCError<TypeConfig>>>,
 ) -> Result<T, RPCError<TypeConfig>> {
     match stopping.run_until_cancelled(tokio::time::timeout(limit, call)).await {
         Some(Ok(result)) => result,
-        Some(Err(_)) => Err(failed(&Status::unavailable("the peer did not respond in time"))),
-        None => Err(failed(&Status::unavailable("this node is stopping"))),
+        Some(Err(_)) => Err(rpc_error(&Status::unavailable("the peer did not respond in time"))),
+        None => Err(rpc_error(&Status::unavailable("this node is stopping"))),
     }
 }
 
-/// Converts a failed call for openraft, which backs off from an unreachable node and retries at once after other errors.
-fn failed(status: &Status) -> RPCError<TypeConfig> {
+/// Converts a failed call for openraft, which backs off from an unreachable node and retries at
+/// once after other errors.
+fn rpc_error(status: &Status) -> RPCError<TypeConfig> {
     match status.code() {
         Code::Unavailable | Code::FailedPrecondition | Code::PermissionDenied => {
             RPCError::Unreachable(Unreachable::new(status))
@@ -281,7 +296,8 @@ fn malformed(malformed: &Malformed) -> RPCError<TypeConfig> {
     RPCError::Network(NetworkError::new(malformed))
 }
 
-/// Converts a request. Every commit index sent to followers passes through here, also in heartbeats.
+/// Converts a request. Every commit index sent to followers passes through here, also in
+/// heartbeats.
 fn append_request(
     request: &AppendEntriesRequest<TypeConfig>,
     advertised: &AdvertisedCommit,
@@ -309,7 +325,7 @@ fn marked_request(
     converted
 }
 
-fn append_answer(response: peer::AppendResponse) -> AppendResult {
+fn append_result(response: peer::AppendResponse) -> AppendResult {
     use peer::append_response::Result as Answer;
     Ok(match response.result {
         Some(Answer::Done(done)) => Ok(done.log_id.as_ref().map(convert::raft_log_id)),
@@ -331,53 +347,53 @@ impl NetStreamAppend<TypeConfig> for Network {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         Box::pin(async move {
-            match self.appends {
-                Appends::Streamed => self.replicate(input).await,
-                Appends::OneByOne => {
+            match self.append_mode {
+                AppendMode::Streamed => self.replicate(input).await,
+                AppendMode::OneByOne => {
                     let limit = option.hard_ttl();
-                    let answers =
+                    let responses =
                         futures::stream::unfold((self, input), move |(network, mut input)| async move {
-                            let (request, stopping) =
-                                (input.next().await?, network.replication.stopping.clone());
-                            let answer = limited(limit, &stopping, network.heartbeat(request)).await;
-                            Some((answer, (network, input)))
+                            let request = input.next().await?;
+                            let stopping = network.replication.stopping.clone();
+                            let response = with_timeout(limit, &stopping, network.heartbeat(request)).await;
+                            Some((response, (network, input)))
                         });
-                    Ok(Box::pin(answers) as BoxStream<'s, AppendResult>)
+                    Ok(Box::pin(responses) as BoxStream<'s, AppendResult>)
                 }
             }
         })
     }
 }
 
-/// The injected bug [`Defect::AckBeforeCommit`]: acknowledges each request as soon as it is sent, and passes on only the
-/// follower's rejections.
+/// The injected bug [`Defect::AckBeforeCommit`]: acknowledges each request as soon as it is sent,
+/// and passes on only the follower's rejections.
 fn premature_acks(
     mut client: Client,
     requests: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + 'static,
     advertised: AdvertisedCommit,
 ) -> BoxStream<'static, AppendResult> {
-    let (answered, answers) = tokio::sync::mpsc::unbounded_channel();
-    let sent = answered.clone();
+    let (sender, responses) = tokio::sync::mpsc::unbounded_channel();
+    let ack_sender = sender.clone();
     tokio::spawn(async move {
         let requests = requests.map(move |request| {
             let last = request.entries.last().map(|entry| entry.log_id).or(request.prev_log_id);
-            let _ = sent.send(Ok(Ok(last)));
+            let _ = ack_sender.send(Ok(Ok(last)));
             append_request(&request, &advertised)
         });
         match client.append(requests).await {
-            Ok(answers) => {
-                let mut answers = answers.into_inner();
-                while let Some(answer) = answers.next().await {
-                    let answer = answer.map_err(|status| failed(&status)).and_then(append_answer);
-                    if !matches!(answer, Ok(Ok(_))) {
-                        let _ = answered.send(answer);
+            Ok(responses) => {
+                let mut responses = responses.into_inner();
+                while let Some(response) = responses.next().await {
+                    let response = response.map_err(|status| rpc_error(&status)).and_then(append_result);
+                    if !matches!(response, Ok(Ok(_))) {
+                        let _ = sender.send(response);
                     }
                 }
             }
-            Err(status) => drop(answered.send(Err(failed(&status)))),
+            Err(status) => drop(sender.send(Err(rpc_error(&status)))),
         }
     });
-    Box::pin(tokio_stream::wrappers::UnboundedReceiverStream::new(answers))
+    Box::pin(tokio_stream::wrappers::UnboundedReceiverStream::new(responses))
 }
 
 fn vote_request(rpc: &VoteRequest<TypeConfig>) -> peer::VoteRequest {
@@ -400,8 +416,8 @@ impl NetVote<TypeConfig> for Network {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let call = async { answered(self.stand().await?.vote(vote_request(&rpc))).await };
-        vote_response(&limited(option.hard_ttl(), &self.replication.stopping, call).await?)
+        let call = async { response_of(self.vote_client().await?.vote(vote_request(&rpc))).await };
+        vote_response(&with_timeout(option.hard_ttl(), &self.replication.stopping, call).await?)
     }
 
     async fn pre_vote(
@@ -409,8 +425,8 @@ impl NetVote<TypeConfig> for Network {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let call = async { answered(self.stand().await?.pre_vote(vote_request(&rpc))).await };
-        vote_response(&limited(option.hard_ttl(), &self.replication.stopping, call).await?)
+        let call = async { response_of(self.vote_client().await?.pre_vote(vote_request(&rpc))).await };
+        vote_response(&with_timeout(option.hard_ttl(), &self.replication.stopping, call).await?)
     }
 }
 
@@ -427,15 +443,15 @@ impl NetSnapshot<TypeConfig> for Network {
         self.report_left_behind(&vote);
         let last = snapshot.meta.last_log_id;
         let delivery = Delivery::new(self.target, convert::vote(&vote), snapshot.snapshot);
-        let theirs = tokio::select! {
+        let receiver_vote = tokio::select! {
             biased;
             // The transfer continues without this leadership.
             closed = cancel => return Err(StreamingError::Closed(closed)),
-            sent = supplier::send(&self.replication, &self.member, delivery) => sent.map_err(|status| failed(&status))?,
+            sent = supplier::send(&self.replication, &self.member, delivery) => sent.map_err(|status| rpc_error(&status))?,
         };
 
-        let theirs = convert::raft_vote(&theirs);
-        if theirs != vote {
+        let receiver_vote = convert::raft_vote(&receiver_vote);
+        if receiver_vote != vote {
             self.check.require_voter(&self.replication)?;
         } else if let Some(last) = &last {
             self.replication.incarnations.acknowledged(
@@ -444,7 +460,7 @@ impl NetSnapshot<TypeConfig> for Network {
                 convert::log_id(last),
             );
         }
-        Ok(SnapshotResponse::new(theirs))
+        Ok(SnapshotResponse::new(receiver_vote))
     }
 }
 
@@ -460,8 +476,8 @@ impl NetTransferLeader<TypeConfig> for Network {
             last_log_id: req.last_log_id().map(convert::log_id),
         };
         let mut client = self.urgent()?;
-        let call = answered(client.transfer_leader(message));
-        let response = limited(option.hard_ttl(), &self.replication.stopping, call).await?;
+        let call = response_of(client.transfer_leader(message));
+        let response = with_timeout(option.hard_ttl(), &self.replication.stopping, call).await?;
         Ok(match response.refused.as_str() {
             "" => Ok(()),
             _ => {

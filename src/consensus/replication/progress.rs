@@ -1,4 +1,5 @@
-//! Tracks the progress of a snapshot transfer. Both nodes log it, and the receiver also shows it in its status.
+//! Tracks the progress of a snapshot transfer. Both nodes log it, and the receiver also shows it in
+//! its status.
 
 use std::time::Duration;
 
@@ -19,24 +20,25 @@ pub struct Progress {
     pub have: u64,
     /// The id of the snapshot.
     pub(crate) id: String,
-    said: Instant,
+    logged_at: Instant,
 }
 
 impl Progress {
-    /// The progress of a transfer that starts or resumes. `have` is the number of bytes of each file that the receiver has.
+    /// The progress of a transfer that starts or resumes. `have` is the number of bytes of each
+    /// file that the receiver has.
     pub fn new(manifest: &SnapshotManifest, have: &[u64]) -> Self {
         let index = manifest.applied.as_ref().and_then(|applied| applied.log_id).map_or(0, |id| id.index);
         let total = manifest.files.iter().map(|file| file.size).sum();
         let have = manifest.files.iter().zip(have).map(|(file, have)| file.size.min(*have)).sum();
-        Self { index, total, have, id: manifest.id.clone(), said: Instant::now() }
+        Self { index, total, have, id: manifest.id.clone(), logged_at: Instant::now() }
     }
 
     /// Adds received bytes. True when a log line is due.
     pub fn add(&mut self, bytes: usize) -> bool {
         self.have += bytes as u64;
-        let due = self.said.elapsed() >= LOG_INTERVAL;
+        let due = self.logged_at.elapsed() >= LOG_INTERVAL;
         if due {
-            self.said = Instant::now();
+            self.logged_at = Instant::now();
         }
         due
     }

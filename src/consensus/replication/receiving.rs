@@ -1,23 +1,29 @@
-//! The snapshot that this node is receiving. The node stays with its supplier, whichever voter leads.
+//! The snapshot that this node is receiving. The node stays with its supplier, whichever voter
+//! leads.
 //!
-//! A new leader first sends entries, to find the end of this node's log. If Raft answered, the leader would start
-//! to send its own snapshot, which has different files. So entries are held back while the supplier continues.
-//! Once the snapshot is installed, the leader finds that its log connects to it.
+//! A new leader first sends entries, to find the end of this node's log. If Raft answered, the
+//! leader would start to send its own snapshot, which has different files. So entries are held back
+//! while the supplier continues. Once the snapshot is installed, the leader finds that its log
+//! connects to it.
 //!
-//! The node abandons the transfer if the supplier stays silent while a leader is waiting, or if the cluster may
-//! need this node in order to commit. An offer from the current leader always replaces the transfer.
+//! The node abandons the transfer if the supplier stays silent while a leader is waiting, or if the
+//! cluster may need this node in order to commit. An offer from the current leader always replaces
+//! the transfer.
 //!
 //! # Why a former leader's snapshot is safe
 //!
-//! 1. Only a voter may supply a snapshot: the node's table of who may call what admits no other. Its receiver cannot verify the content, so it must come from a
-//!    node that is trusted with the log. A provincial node is not.
-//! 2. A snapshot has only entries that were committed when its supplier began the transfer, as the leader with the
-//!    vote `v`. Every leader with `v` or a later vote therefore has the same entries.
-//! 3. Raft gets the snapshot under `v` if it still accepts `v`. That is a delayed message. Otherwise Raft gets it
-//!    under the vote of a later leader, which could have sent the same state. This happens only when a request of
-//!    that leader arrives, so it renews no lease that the leader has not renewed itself.
-//! 4. No leader is told that this node has more than it has. The response goes to the supplier, and later leaders
-//!    learn the end of the log from their own requests.
+//! 1. Only a voter may supply a snapshot: the node's permissions for peer calls admit no other
+//!    sender. The receiver cannot verify the content, so it must come from a node that is trusted
+//!    with the log. A provincial node is not.
+//! 2. A snapshot has only entries that were committed when its supplier began the transfer, as the
+//!    leader with the vote `v`. Every leader with `v` or a later vote therefore has the same
+//!    entries.
+//! 3. Raft gets the snapshot under `v` if it still accepts `v`. That is a delayed message.
+//!    Otherwise Raft gets it under the vote of a later leader, which could have sent the same
+//!    state. This happens only when a request of that leader arrives, so it renews no lease that
+//!    the leader has not renewed itself.
+//! 4. No leader is told that this node has more than it has. The response goes to the supplier, and
+//!    later leaders learn the end of the log from their own requests.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,8 +41,8 @@ use crate::replication::progress::Progress;
 /// How often a held request checks whether it must still wait.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A silent supplier is awaited for as long as the received data takes at this rate, in bytes per second. It is
-/// that of the thinnest supported link.
+/// The rate of the slowest supported link, in bytes per second. This node waits for a silent
+/// supplier for as long as the received data would take at this rate.
 const SLOWEST_RATE: u64 = 125_000;
 
 /// The bounds of that wait. The upper one allows for restarting the supplier's machine.
@@ -55,10 +61,10 @@ pub struct Receiving {
 
 struct IncomingTransfer {
     progress: Progress,
-    /// How long a leader's entries have waited since the supplier last sent anything. Time without such entries
-    /// does not count, because this node's own link may be down.
+    /// How long a leader's entries have waited since the supplier last sent anything. Time without
+    /// such entries does not count, because this node's own link may be down.
     silence: Duration,
-    checked: Instant,
+    last_check: Instant,
 }
 
 impl Receiving {
@@ -75,7 +81,7 @@ impl Receiving {
     /// Records that a transfer starts or resumes.
     pub fn begins(&self, progress: Progress) {
         *self.transfer.lock() =
-            Some(IncomingTransfer { progress, silence: Duration::ZERO, checked: Instant::now() });
+            Some(IncomingTransfer { progress, silence: Duration::ZERO, last_check: Instant::now() });
     }
 
     /// Adds received bytes. Returns the progress when a log line is due.
@@ -86,8 +92,8 @@ impl Receiving {
         transfer.progress.add(bytes).then(|| transfer.progress.clone())
     }
 
-    /// The progress of the transfer to this node, which has applied the log up to `applied`. `None` once the node
-    /// has applied everything that the snapshot contains, from whatever source.
+    /// The progress of the transfer to this node, which has applied the log up to `applied`. `None`
+    /// once the node has applied everything that the snapshot contains, from whatever source.
     pub fn now(&self, applied: u64) -> Option<Progress> {
         let transfer = self.transfer.lock();
         transfer
@@ -102,8 +108,8 @@ impl Receiving {
         self.now(applied).is_some_and(|progress| progress.id == id)
     }
 
-    /// True if a leader's entries must wait for the transfer. Call it every [`POLL_INTERVAL`] while they do.
-    /// `is_needed` says whether the cluster may need this node in order to commit.
+    /// True if a leader's entries must wait for the transfer. Call it every [`POLL_INTERVAL`] while
+    /// they do. `is_needed` says whether the cluster may need this node in order to commit.
     pub(crate) fn holds_entries(&self, applied: u64, is_needed: impl FnOnce() -> bool) -> bool {
         let mut current = self.transfer.lock();
         let Some(transfer) = current.as_mut() else { return false };
@@ -115,8 +121,8 @@ impl Receiving {
             return true;
         }
 
-        transfer.silence += transfer.checked.elapsed().min(POLL_INTERVAL);
-        transfer.checked = Instant::now();
+        transfer.silence += transfer.last_check.elapsed().min(POLL_INTERVAL);
+        transfer.last_check = Instant::now();
         let limit =
             Duration::from_secs(transfer.progress.have / SLOWEST_RATE).clamp(MIN_SILENCE, MAX_SILENCE);
         let reason = if transfer.silence >= limit {
@@ -126,6 +132,7 @@ impl Receiving {
         } else {
             return true;
         };
+
         tracing::warn!(here = transfer.progress.said(), "abandoning a snapshot transfer, because {reason}");
         *current = None;
         false
@@ -138,13 +145,14 @@ impl Receiving {
         }
     }
 
-    /// Waits for the next request of a leader with a vote later than `vote`, and returns that leader's vote.
+    /// Waits for the next request of a leader with a vote later than `vote`, and returns that
+    /// leader's vote.
     pub(crate) async fn next_leader_after(&self, vote: Vote) -> Vote {
         let mut votes = self.leader_votes.subscribe();
         loop {
             // `self` holds the sender, so the channel stays open.
             drop(votes.changed().await);
-            if let Some(later) = votes.borrow().filter(|called| *called > vote) {
+            if let Some(later) = votes.borrow().filter(|leader_vote| *leader_vote > vote) {
                 return later;
             }
         }

@@ -1,8 +1,9 @@
-//! Keeps a learner's false responses from Raft.
+//! Prevents a learner's false responses from reaching Raft.
 //!
-//! openraft believes every response. It adopts a higher vote, and assumes that an acknowledged entry exists and is never lost.
-//! A learner's response therefore counts only if it acknowledges exactly what was sent, or reports a conflict after everything that
-//! the learner has acknowledged. Any other response is treated as lost. A leader that really has been deposed learns that from the
+//! openraft trusts every response. It adopts a higher vote, and assumes that an acknowledged entry
+//! exists and is never lost. A learner's response therefore counts only if it acknowledges exactly
+//! what was sent, or reports a conflict after everything that the learner has acknowledged. Any
+//! other response is treated as lost. A leader that really has been deposed learns that from the
 //! voters.
 
 use dancu_defects::{self as defect, Defect};
@@ -73,7 +74,7 @@ impl ResponseCheck {
         remembered.acknowledged.filter(|_| remembered.vote == Some(convert::vote(vote))).map(|id| id.index)
     }
 
-    /// Fails unless the node's word counts as a voter's.
+    /// Fails unless the node's responses are trusted like a voter's.
     pub fn require_voter(&self, replication: &Replication) -> Result<(), RPCError<TypeConfig>> {
         let applied =
             replication.state.applied().membership.and_then(|stored| stored.membership).unwrap_or_default();
@@ -82,6 +83,7 @@ impl ResponseCheck {
         // Until the first entry is applied, all members are voters.
         let is_voter =
             !self.is_provincial && (voters.is_empty() || voters.contains(&self.target) || is_promoted);
+
         if is_voter || defect::has(Defect::BelievedLearner) {
             return Ok(());
         }

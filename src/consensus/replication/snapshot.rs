@@ -1,12 +1,14 @@
-//! Snapshot transfer. The sender first offers the manifest, which lists the snapshot's files. It then streams, in chunks, the
-//! data that the receiver lacks.
+//! Snapshot transfer. The sender first offers the manifest, which lists the snapshot's files. It
+//! then streams, in chunks, the data that the receiver lacks.
 //!
-//! The receiver reports how much of each file it has, so a broken connection loses only the chunks in flight. The sender keeps
-//! sending the same snapshot until it has arrived, regardless of how many connections or hours that takes and how many newer
-//! snapshots exist by then. An attempt has no overall deadline and times out only if the receiver is silent.
+//! The receiver reports how much of each file it has, so a broken connection loses only the chunks
+//! in flight. The sender keeps sending the same snapshot until it has arrived, regardless of how
+//! many connections or hours that takes and how many newer snapshots exist by then. An attempt has
+//! no overall deadline and times out only if the receiver is silent.
 //!
-//! The receiver verifies the length and checksum of every file before it installs the snapshot. The sender also verifies each
-//! file as it reads it. A sender that finds a corrupt file stops serving, so that it does not send the same corrupt data forever.
+//! The receiver verifies the length and checksum of every file before it installs the snapshot. The
+//! sender also verifies each file as it reads it. A sender that finds a corrupt file stops serving,
+//! so that it does not send the same corrupt data forever.
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -36,27 +38,34 @@ use dancu_store::storage::state::{Incoming, ReceiveError, Snapshot, StateStore};
 /// Maximum bytes of data in a message.
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// Number of messages read ahead of the network. With the one being sent, this bounds the memory of a transfer.
+/// Number of messages read ahead of the network. With the one being sent, this bounds the memory of
+/// a transfer.
 const CHUNKS_AHEAD: usize = 4;
 
-/// How long the sender waits for the receiver to accept a chunk. A link of 35 kbit/s is fast enough.
+/// How long the sender waits for the receiver to accept a chunk. A link of 35 kbit/s is fast
+/// enough.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The lowest speed, in bytes per second, at which the receiver is expected to verify its files before the installation. It
-/// allows for a slow disk and for a node that throttles background work while callers wait.
+/// The lowest speed, in bytes per second, at which the receiver is expected to verify its files
+/// before the installation. It allows for a slow disk and for a node that throttles background work
+/// while callers wait.
 const MIN_VERIFY_RATE: u64 = 1 << 20;
 
-/// The delay before the next attempt: the first value after an attempt that transferred data, the second after one that did not.
-const RETRY_DELAY: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
+/// The delay before the next attempt, after an attempt that transferred data.
+const RETRY_DELAY_AFTER_PROGRESS: Duration = Duration::from_millis(100);
 
-/// How long a snapshot is kept for a transfer that makes no progress. After that, the node is sent the newest snapshot.
+/// The delay before the next attempt, after an attempt that transferred nothing.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// How long a snapshot is kept for a transfer that makes no progress. After that, the node is sent
+/// the newest snapshot.
 const GIVE_UP_AFTER: Duration = Duration::from_hours(24);
 
 /// A snapshot transfer to a node.
 pub struct Transfer {
-    /// The node.
+    /// The id of the receiver.
     pub to: u64,
-    /// The connection to it.
+    /// The connection to the receiver.
     pub client: Client,
     /// The vote with which this node led when it began the transfer.
     pub vote: store::Vote,
@@ -69,8 +78,8 @@ pub struct Transfer {
     pub pace: Pace,
 }
 
-/// The throttling of a transfer to the node `to`, on both sides. A voter's snapshot is never throttled, because the requests to
-/// which it would give way may be waiting for that very voter.
+/// The throttling of a transfer to the node `to`, on both sides. A voter's snapshot is never
+/// throttled, because the requests to which it would give way may be waiting for that very voter.
 pub(crate) fn pace_for(to: u64, state: &StateStore) -> Pace {
     let membership = state.applied().membership.and_then(|stored| stored.membership).unwrap_or_default();
     if leader::voters_of(&membership).contains(&to) { Pace::urgent() } else { Pace::default() }
@@ -78,8 +87,8 @@ pub(crate) fn pace_for(to: u64, state: &StateStore) -> Pace {
 
 /// The reason why an attempt ended early.
 enum AttemptError {
-    /// The connection or the receiver failed, and the data received so far is kept. Contains the number of bytes that the
-    /// receiver had before this attempt, if known.
+    /// The connection or the receiver failed, and the data received so far is kept. Contains the
+    /// number of bytes that the receiver had before this attempt, if known.
     Interrupted(Status, Option<u64>),
     /// This snapshot cannot be sent.
     Final(Status),
@@ -89,30 +98,34 @@ impl Transfer {
     /// Sends the snapshot. Returns the receiver's vote once it has installed it.
     ///
     /// # Errors
-    /// If the receiver rejects this snapshot, if it has received nothing for a day, or if the snapshot is corrupt. Corruption is
-    /// also declared as a fault of this node.
+    /// If the receiver rejects this snapshot, if it has received nothing for a day, or if the
+    /// snapshot is corrupt. Corruption is also declared as a fault of this node.
     pub async fn run(&self) -> Result<store::Vote, Status> {
         self.run_from(None).await
     }
 
     /// Like [`Transfer::run`]. `have` is the response to an offer that was just made, if any.
     pub(crate) async fn run_from(&self, mut have: Option<Vec<u64>>) -> Result<store::Vote, Status> {
-        let (mut had, mut moved) = (None, Instant::now());
+        let mut most_received = None;
+        let mut last_progress = Instant::now();
         loop {
-            let (status, has) = match self.attempt(have.take()).await {
+            let (status, received) = match self.attempt(have.take()).await {
                 Ok(vote) => return Ok(vote),
                 Err(AttemptError::Final(status)) => return Err(status),
-                Err(AttemptError::Interrupted(status, has)) => (status, has),
+                Err(AttemptError::Interrupted(status, received)) => (status, received),
             };
-            let pause = if has > had {
-                (had, moved) = (has, Instant::now());
-                RETRY_DELAY.0
+
+            let pause = if received > most_received {
+                most_received = received;
+                last_progress = Instant::now();
+                RETRY_DELAY_AFTER_PROGRESS
             } else {
-                RETRY_DELAY.1
+                RETRY_DELAY
             };
-            if moved.elapsed() > GIVE_UP_AFTER {
+            if last_progress.elapsed() > GIVE_UP_AFTER {
                 return Err(status);
             }
+
             tracing::debug!(to = self.to, why = status.message(), "a snapshot transfer was interrupted");
             sleep(pause).await;
         }
@@ -122,7 +135,7 @@ impl Transfer {
     pub(crate) async fn offer(&self) -> Result<Vec<u64>, Status> {
         let offer = OfferSnapshotRequest { vote: Some(self.vote), manifest: Some(self.snapshot.offer()) };
         let response = timeout(IDLE_TIMEOUT, self.client.clone().offer_snapshot(offer)).await;
-        Ok(response.map_err(|_| silent())??.into_inner().have)
+        Ok(response.map_err(|_| idle_timeout_error())??.into_inner().have)
     }
 
     async fn attempt(&self, have: Option<Vec<u64>>) -> Result<store::Vote, AttemptError> {
@@ -137,34 +150,36 @@ impl Transfer {
         let mut client = self.client.clone();
         let start = SnapshotStart { id: self.snapshot.manifest().id.clone(), vote: Some(self.vote) };
         let mut progress = Progress::new(self.snapshot.manifest(), &have);
-        let had = Some(progress.have);
+        let received_before = Some(progress.have);
         tracing::info!(to = self.to, snapshot = start.id, has = progress.said(), "sending a snapshot");
 
         let (chunks, outgoing) = mpsc::channel(CHUNKS_AHEAD);
         let calling = pin!(client.send_snapshot(ReceiverStream::new(outgoing)));
         let reading = pin!(self.read_chunks(start, &have, chunks, &mut progress));
-        let answer = match select(reading, calling).await {
+        let response = match select(reading, calling).await {
             Either::Left((Ok(true), calling)) => {
                 let total = self.snapshot.manifest().files.iter().map(|file| file.size).sum::<u64>();
                 let limit = IDLE_TIMEOUT + Duration::from_secs(total / MIN_VERIFY_RATE);
-                timeout(limit, calling).await.unwrap_or_else(|_| Err(silent()))
+                timeout(limit, calling).await.unwrap_or_else(|_| Err(idle_timeout_error()))
             }
-            Either::Left((Ok(false), _)) => Err(silent()),
+            Either::Left((Ok(false), _)) => Err(idle_timeout_error()),
             Either::Left((Err(error), _)) => {
                 self.fault.declare(format!("a snapshot of its state could not be read: {error}"));
                 return Err(AttemptError::Final(Status::internal("the sender's snapshot is damaged")));
             }
             // The receiver or the connection ended the call early.
-            Either::Right((answer, _)) => answer,
+            Either::Right((response, _)) => response,
         };
-        let vote = answer.map_err(|status| AttemptError::Interrupted(status, had))?.into_inner().vote;
+
+        let vote =
+            response.map_err(|status| AttemptError::Interrupted(status, received_before))?.into_inner().vote;
         vote.ok_or_else(|| {
-            AttemptError::Interrupted(Status::internal("snapshot response without a vote"), had)
+            AttemptError::Interrupted(Status::internal("snapshot response without a vote"), received_before)
         })
     }
 
-    /// Reads the parts that the receiver lacks and passes them to the connection. False when the connection accepted nothing
-    /// for too long.
+    /// Reads the parts that the receiver lacks and passes them to the connection. False when the
+    /// connection accepted nothing for too long.
     async fn read_chunks(
         &self,
         start: SnapshotStart,
@@ -172,7 +187,7 @@ impl Transfer {
         chunks: mpsc::Sender<SnapshotChunk>,
         progress: &mut Progress,
     ) -> io::Result<bool> {
-        let taken = async |part| {
+        let try_send = async |part| {
             let sending = async {
                 if chunks.send(SnapshotChunk { part: Some(part) }).await.is_err() {
                     // The call has ended; its response has the reason.
@@ -181,17 +196,19 @@ impl Transfer {
             };
             timeout(IDLE_TIMEOUT, sending).await.is_ok()
         };
-        if !taken(snapshot_chunk::Part::Start(start)).await {
+        if !try_send(snapshot_chunk::Part::Start(start)).await {
             return Ok(false);
         }
-        for (position, described) in self.snapshot.manifest().files.iter().enumerate() {
+
+        for (position, expected) in self.snapshot.manifest().files.iter().enumerate() {
             let have = have.get(position).copied().unwrap_or(0);
-            if have >= described.size {
+            if have >= expected.size {
                 continue;
             }
+
             let number = u32::try_from(position).map_err(io::Error::other)?;
-            let path = self.snapshot.folder().join(&described.name);
-            let mut reader = FileReader::new(self.snapshot.files(), &path, described, have);
+            let path = self.snapshot.folder().join(&expected.name);
+            let mut reader = FileReader::new(self.snapshot.files(), &path, expected, have);
             let mut pace = self.pace.clone();
             loop {
                 pace.rest().await;
@@ -199,9 +216,10 @@ impl Transfer {
                 let part;
                 (part, reader, pace) = machine::blocking(read).await.map_err(io::Error::other)?;
                 let Some((offset, bytes)) = part? else { break };
+
                 let length = bytes.len();
                 let data = SnapshotData { file: number, offset, bytes: Bytes::from(bytes) };
-                if !taken(snapshot_chunk::Part::Data(data)).await {
+                if !try_send(snapshot_chunk::Part::Data(data)).await {
                     return Ok(false);
                 }
                 self.metrics.snapshot_sent_bytes_total.inc_by(length as u64);
@@ -214,7 +232,7 @@ impl Transfer {
     }
 }
 
-fn silent() -> Status {
+fn idle_timeout_error() -> Status {
     Status::deadline_exceeded("the receiver was silent for too long")
 }
 
@@ -226,11 +244,12 @@ fn is_refusal(status: &Status) -> bool {
     )
 }
 
-/// Reads and decrypts a whole file in order to verify its checksum, but returns only the part after the offset `have`.
+/// Reads and decrypts a whole file in order to verify its checksum, but returns only the part after
+/// the offset `have`.
 struct FileReader {
     files: Files,
     path: PathBuf,
-    described: SnapshotFile,
+    expected: SnapshotFile,
     have: u64,
     file: Option<File>,
     checksum: crc32fast::Hasher,
@@ -238,27 +257,31 @@ struct FileReader {
 }
 
 impl FileReader {
-    fn new(files: &Files, path: &Path, described: &SnapshotFile, have: u64) -> Self {
-        let (path, described, checksum) = (path.to_owned(), described.clone(), crc32fast::Hasher::new());
-        Self { files: files.clone(), path, described, have, file: None, checksum, offset: 0 }
+    fn new(files: &Files, path: &Path, expected: &SnapshotFile, have: u64) -> Self {
+        let path = path.to_owned();
+        let expected = expected.clone();
+        let checksum = crc32fast::Hasher::new();
+        Self { files: files.clone(), path, expected, have, file: None, checksum, offset: 0 }
     }
 
-    /// The next piece and its offset; `None` at the end. The last piece is returned only if the whole file is undamaged.
+    /// The next piece and its offset; `None` at the end. The last piece is returned only if the
+    /// whole file is undamaged.
     fn next(&mut self) -> io::Result<Option<(u64, Vec<u8>)>> {
         let file = match &mut self.file {
             Some(file) => file,
             None => self.file.insert(self.files.open(&self.path)?),
         };
-        while self.offset < self.described.size {
-            let end = if self.offset < self.have { self.have } else { self.described.size };
+
+        while self.offset < self.expected.size {
+            let end = if self.offset < self.have { self.have } else { self.expected.size };
             let length = CHUNK_BYTES.min(usize::try_from(end - self.offset).unwrap_or(CHUNK_BYTES));
             let mut bytes = vec![0; length];
             file.read_exact(&mut bytes)?;
             self.checksum.update(&bytes);
+
             let begin = self.offset;
             self.offset += length as u64;
-            if self.offset == self.described.size && self.checksum.clone().finalize() != self.described.crc32
-            {
+            if self.offset == self.expected.size && self.checksum.clone().finalize() != self.expected.crc32 {
                 let changed = "a file has changed since it was written";
                 return Err(io::Error::new(io::ErrorKind::InvalidData, changed));
             }
@@ -270,7 +293,8 @@ impl FileReader {
     }
 }
 
-/// Writes the chunks of a stream into `incoming` until it is complete. Calls `received` with the length of each.
+/// Writes the chunks of a stream into `incoming` until it is complete. Calls `received` with the
+/// length of each.
 ///
 /// # Errors
 /// When the stream breaks. The received data is kept for the next attempt.
@@ -293,6 +317,7 @@ pub async fn receive(
         .await?;
         received(length);
     }
+
     match incoming.is_whole() {
         true => Ok(incoming),
         false => Err(Status::aborted("the sender stopped before it had sent everything")),
@@ -323,14 +348,14 @@ mod tests {
         let write =
             |bytes: &[u8]| fs::write(&path, files.encode(bytes).expect("encrypted")).expect("written");
         write(&content);
-        let described = SnapshotFile {
+        let expected = SnapshotFile {
             name: "000007.sst".to_owned(),
             size: content.len() as u64,
             crc32: crc32fast::hash(&content),
         };
         for have in [0, 1, CHUNK_BYTES, CHUNK_BYTES + 9, content.len() - 1] {
             let mut got = content[..have].to_vec();
-            let mut reader = FileReader::new(&files, &path, &described, have as u64);
+            let mut reader = FileReader::new(&files, &path, &expected, have as u64);
             while let Some((offset, bytes)) = reader.next().expect("read") {
                 assert_eq!(offset, got.len() as u64);
                 got.extend(bytes);
@@ -343,11 +368,11 @@ mod tests {
         damaged[3] ^= 1;
         write(&damaged);
         for have in [0, CHUNK_BYTES as u64] {
-            let mut reader = FileReader::new(&files, &path, &described, have);
+            let mut reader = FileReader::new(&files, &path, &expected, have);
             let error = loop {
                 match reader.next() {
                     Ok(Some((offset, bytes))) => {
-                        assert!(offset + (bytes.len() as u64) < described.size, "the end is not sent");
+                        assert!(offset + (bytes.len() as u64) < expected.size, "the end is not sent");
                     }
                     Ok(None) => panic!("the damage was not noticed"),
                     Err(error) => break error,
@@ -356,7 +381,7 @@ mod tests {
             assert_eq!(error.kind(), io::ErrorKind::InvalidData);
         }
         write(&content[..9]);
-        assert!(FileReader::new(&files, &path, &described, 0).next().is_err());
+        assert!(FileReader::new(&files, &path, &expected, 0).next().is_err());
     }
 
     #[test]

@@ -1,11 +1,12 @@
 //! The snapshots that this node supplies to others.
 //!
-//! Only a leader begins a transfer, when openraft asks it to. Once the receiver has accepted the offer, the
-//! transfer belongs to this node and not to its leadership: it continues under later leaders, and after a restart.
-//! The next leader has different files, so it would have to start over. See `receiving` for the other side.
+//! Only a leader begins a transfer, when openraft asks it to. Once the receiver has accepted the
+//! offer, the transfer belongs to this node and not to its leadership: it continues under later
+//! leaders, and after a restart. The next leader has different files, so it would have to start
+//! over. See `receiving` for the other side.
 //!
-//! A transfer ends without success if the receiver rejects it or has been silent for a day, or when `trimming`
-//! gives it up. A transfer that this node begins later replaces it.
+//! A transfer ends without success if the receiver rejects it or has been silent for a day, or when
+//! `trimming` gives it up. A transfer that this node begins later replaces it.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -51,11 +52,11 @@ impl Supplier {
     }
 }
 
-/// Sends a snapshot, and returns the receiver's vote once it is installed. Dropping the future does not end the
-/// transfer.
+/// Sends a snapshot, and returns the receiver's vote once it is installed. Dropping the future does
+/// not end the transfer.
 pub async fn send(replication: &Replication, to: &Member, delivery: Delivery) -> Result<Vote, Status> {
     let sending = spawn(replication, to, delivery, Origin::New)?;
-    sending.await.unwrap_or_else(|ended| Err(Status::internal(ended.to_string())))
+    sending.await.unwrap_or_else(|error| Err(Status::internal(error.to_string())))
 }
 
 /// Continues the transfers that were in progress when this node stopped.
@@ -63,12 +64,15 @@ pub async fn resume(context: &Context, replication: &Replication) {
     for delivery in context.state.deliveries() {
         // Raft reports the members shortly after its start.
         let wait = context.raft.wait(Some(MEMBERS_TIMEOUT));
-        let known = wait.metrics(|metrics| metrics.membership_config.log_id().is_some(), "the members").await;
-        let member =
-            known.ok().and_then(|known| known.membership_config.membership().get_node(&delivery.to).cloned());
+        let reported =
+            wait.metrics(|metrics| metrics.membership_config.log_id().is_some(), "the members").await;
+        let member = reported
+            .ok()
+            .and_then(|reported| reported.membership_config.membership().get_node(&delivery.to).cloned());
+
         let sending = member.map(|member| spawn(replication, &member, delivery.clone(), Origin::Restart));
         if !matches!(sending, Some(Ok(_))) {
-            record(&context.state, &delivery, StateStore::end_delivery).await;
+            update_record(&context.state, &delivery, StateStore::end_delivery).await;
         }
     }
 }
@@ -113,7 +117,7 @@ fn spawn(
             }
             // No snapshot is kept for a node that is down. openraft retries, with the newest one.
             let have = transfer.offer().await?;
-            record(&state, &delivery, StateStore::begin_delivery).await;
+            update_record(&state, &delivery, StateStore::begin_delivery).await;
             transfer.run_from(Some(have)).await
         };
         let result = tokio::select! {
@@ -123,14 +127,14 @@ fn spawn(
             result = sending => result,
         };
 
-        record(&state, &delivery, StateStore::end_delivery).await;
+        update_record(&state, &delivery, StateStore::end_delivery).await;
         result
     }))
 }
 
-/// Updates the stored record of a transfer. After a failure, the transfer only starts over at the next restart, or
-/// keeps its snapshot until then.
-async fn record(
+/// Updates the stored record of a transfer. After a failure, the transfer only starts over at the
+/// next restart, or keeps its snapshot until then.
+async fn update_record(
     state: &StateStore,
     delivery: &Delivery,
     update: fn(&StateStore, &Delivery) -> Result<(), StorageError>,

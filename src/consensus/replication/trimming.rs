@@ -1,18 +1,19 @@
-//! Log compaction: decides when this node takes a snapshot, and how much of the log it purges afterward.
+//! Log compaction: decides when this node takes a snapshot, and how much of the log it purges
+//! afterward.
 //!
-//! openraft's own policy counts entries and ignores their size, although one entry of an import holds hundreds of
-//! people's records. This file applies these rules instead:
+//! openraft's own policy counts entries and ignores their size, although one entry of an import
+//! holds hundreds of people's records. This file applies these rules instead:
 //!
-//! - Every node keeps the last `raft.keep_entries` entries before its snapshot. It keeps fewer if their size
-//!   exceeds half of `raft.snapshot_every_mb`.
-//! - A central node also keeps the log of the last [`MAX_AGE`], whether or not it leads. No node tracks what the
-//!   others lack, so a lagging node can catch up from any leader.
+//! - Every node keeps the last `raft.keep_entries` entries before its snapshot. It keeps fewer if
+//!   their size exceeds half of `raft.snapshot_every_mb`.
+//! - A central node also keeps the log of the last [`MAX_AGE`], whether or not it leads. No node
+//!   tracks what the others lack, so a lagging node can catch up from any leader.
 //! - The node around this crate may need further entries, as it does for a backup.
-//! - What the last two rules keep is limited by a *budget*: `raft.catch_up_mb`, or the free disk space if that is
-//!   less. The oldest entries go first.
-//! - While a node takes a snapshot, it cannot apply entries until RocksDB has flushed its memtables. To keep that
-//!   pause short, most of the data is flushed beforehand. Snapshots are also staggered, so that the nodes never
-//!   all pause at the same entry.
+//! - What the last two rules keep is limited by a *budget*: `raft.catch_up_mb`, or the free disk
+//!   space if that is less. The oldest entries go first.
+//! - While a node takes a snapshot, it cannot apply entries until RocksDB has flushed its
+//!   memtables. To keep that pause short, most of the data is flushed beforehand. Snapshots are
+//!   also staggered, so that the nodes never all pause at the same entry.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -31,14 +32,16 @@ use super::supplier::Supplier;
 use crate::context::{Context, upgrade_after};
 use crate::replication::log_age;
 
-/// The interval of checks.
+/// The interval between checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Number of size samples per snapshot interval or budget, which determines how precisely the log's size is known.
+/// Number of size samples per snapshot interval or budget, which determines how precisely the log's
+/// size is known.
 const SAMPLES: u64 = 16;
 
-/// How long a central node keeps its log. A snapshot of the whole country takes a week on the thinnest supported
-/// link, and its receiver then needs the log of that week. The log holds personal data, so it is not kept forever.
+/// How long a central node keeps its log. A snapshot of the whole country takes a week on the
+/// slowest supported link, and its receiver then needs the log of that week. The log holds personal
+/// data, so it is not kept forever.
 const MAX_AGE: Duration = Duration::from_hours(14 * 24);
 
 /// The interval at which the log is searched for entries that are older than [`MAX_AGE`].
@@ -63,6 +66,7 @@ pub fn start(
     #[cfg(debug_assertions)]
     let limits =
         Limits { catch_up_bytes: limits.catch_up_bytes.min(crate::engine::hooks::log_budget()), ..limits };
+
     let upto = |index: Option<u64>| index.map_or(0, |index| context.log.bytes_upto(index));
     let all = upto(context.log.last().map(|id| id.index));
     let now = log_status(context, all);
@@ -71,6 +75,7 @@ pub fn start(
         upto_snapshot: upto(now.snapshot).min(all),
         all,
     };
+
     let trimming = Trimming::new(limits, &now, initial);
     let task = Task {
         trimming,
@@ -111,12 +116,13 @@ struct InitialLog {
 struct LogStatus {
     applied: Option<u64>,
     snapshot: Option<u64>,
-    /// The newest snapshot that openraft knows of. It learns of a snapshot after the store does, and until then ignores a request
-    /// to purge the entries in it.
+    /// The newest snapshot that openraft knows of. It learns of a snapshot after the store does,
+    /// and until then ignores a request to purge the entries in it.
     raft_snapshot: Option<u64>,
     /// The bytes that were in the log when this node started, plus those appended since.
     logged: u64,
-    /// This node's position among the members, and the number of members. Used to stagger snapshots.
+    /// This node's position among the members, and the number of members. Used to stagger
+    /// snapshots.
     turn: (u64, u64),
 }
 
@@ -125,10 +131,11 @@ struct Trimming {
     initial: InitialLog,
     samples: SizeSamples,
     snapshot: Option<u64>,
-    /// Bytes logged when the last snapshot was first seen; `None` for one from before this node started.
-    begin: Option<u64>,
+    /// Bytes logged when the last snapshot was first seen; `None` for one from before this node
+    /// started.
+    logged_at_snapshot: Option<u64>,
     /// True while a snapshot is being made.
-    asked: bool,
+    snapshot_requested: bool,
     /// The entry up to which a purge was requested. openraft may take a while to carry it out.
     purged: Option<u64>,
 }
@@ -142,8 +149,8 @@ impl Trimming {
             initial,
             samples: SizeSamples([(initial.purged, 0), snapshot, (now.applied, now.logged)].into()),
             snapshot: now.snapshot,
-            begin: None,
-            asked: false,
+            logged_at_snapshot: None,
+            snapshot_requested: false,
             purged: None,
         }
     }
@@ -152,18 +159,25 @@ impl Trimming {
     fn is_due(&mut self, now: &LogStatus) -> bool {
         self.samples.record(now.applied, now.logged, self.limits.step());
         if now.snapshot != self.snapshot {
-            (self.snapshot, self.begin, self.asked) = (now.snapshot, Some(now.logged), false);
+            self.snapshot = now.snapshot;
+            self.logged_at_snapshot = Some(now.logged);
+            self.snapshot_requested = false;
         }
-        let (mine, all) = now.turn;
-        // By entries, each node's snapshots fall on fixed indexes, regardless of which node built the last snapshot.
-        let (every, made) = (self.limits.every_entries, count(now.snapshot));
-        let next = made + every - (made + every * mine / all) % every;
+
+        let (position, members) = now.turn;
+        // By entries, each node's snapshots fall on fixed indexes, regardless of which node built
+        // the last snapshot.
+        let every = self.limits.every_entries;
+        let in_snapshot = entry_count(now.snapshot);
+        let next_due = in_snapshot + every - (in_snapshot + every * position / members) % every;
+
         // By bytes, nodes that start together begin at different offsets.
-        let since = match self.begin {
+        let bytes_since = match self.logged_at_snapshot {
             Some(begin) => now.logged - begin,
-            None => now.logged - self.initial.upto_snapshot + self.limits.every_bytes * mine / all,
+            None => now.logged - self.initial.upto_snapshot + self.limits.every_bytes * position / members,
         };
-        count(now.applied) >= next || since >= self.limits.every_bytes
+
+        entry_count(now.applied) >= next_due || bytes_since >= self.limits.every_bytes
     }
 
     /// The last entry that every node may purge.
@@ -182,8 +196,8 @@ impl Trimming {
         self.samples.entry_at(excess - excess % batch)
     }
 
-    /// Returns the entry up to which the log should be purged now, if any. The entries after `unneeded` are kept
-    /// as far as the budget allows.
+    /// Returns the entry up to which the log should be purged now, if any. The entries after
+    /// `unneeded` are kept as far as the budget allows.
     fn purge(&mut self, now: &LogStatus, unneeded: Option<u64>, free_bytes: u64) -> Option<u64> {
         let upto = self.purgeable(now).min(unneeded.max(self.over_budget(now, free_bytes)));
         if upto <= self.purged {
@@ -196,7 +210,7 @@ impl Trimming {
 }
 
 /// The number of entries up to and including this index.
-fn count(index: Option<u64>) -> u64 {
+fn entry_count(index: Option<u64>) -> u64 {
     index.map_or(0, |index| index + 1)
 }
 
@@ -204,7 +218,8 @@ fn count(index: Option<u64>) -> u64 {
 struct SizeSamples(VecDeque<(Option<u64>, u64)>);
 
 impl SizeSamples {
-    /// Adds a sample. It replaces the last one unless that lies at least `step` bytes after its predecessor.
+    /// Adds a sample. It replaces the last one unless that lies at least `step` bytes after its
+    /// predecessor.
     fn record(&mut self, applied: Option<u64>, logged: u64, step: u64) {
         let mut newest = self.0.iter().rev();
         if let (Some((_, last)), Some((_, previous))) = (newest.next(), newest.next())
@@ -221,15 +236,15 @@ impl SizeSamples {
         self.entry_at(end.checked_sub(bytes)?)
     }
 
-    /// The last entry that ends within the first `begin` bytes. Entries between two samples are assumed to be of
-    /// equal size. A whole import may lie between two samples.
-    fn entry_at(&self, begin: u64) -> Option<u64> {
-        let mark = self.0.iter().rposition(|(_, then)| *then <= begin)?;
-        let (at, then) = self.0[mark];
-        let (next, later) = self.0.get(mark + 1).copied().unwrap_or((at, then + 1));
-        let between = u128::from(count(next).saturating_sub(count(at)));
-        let passed = between * u128::from(begin - then) / u128::from(later - then);
-        (count(at) + u64::try_from(passed).unwrap_or(0)).checked_sub(1)
+    /// The last entry that ends within the first `offset` bytes. Entries between two samples are
+    /// assumed to be of equal size. A whole import may lie between two samples.
+    fn entry_at(&self, offset: u64) -> Option<u64> {
+        let sample = self.0.iter().rposition(|(_, size)| *size <= offset)?;
+        let (index, size) = self.0[sample];
+        let (next_index, next_size) = self.0.get(sample + 1).copied().unwrap_or((index, size + 1));
+        let between = u128::from(entry_count(next_index).saturating_sub(entry_count(index)));
+        let passed = between * u128::from(offset - size) / u128::from(next_size - size);
+        (entry_count(index) + u64::try_from(passed).unwrap_or(0)).checked_sub(1)
     }
 
     /// Removes the samples up to an entry, except for the last of them.
@@ -254,7 +269,7 @@ async fn trim_log(context: Weak<Context>, task: Task) {
     while let Some(context) = upgrade_after(&context, POLL_INTERVAL).await {
         let now = log_status(&context, trimming.initial.all);
         if trimming.is_due(&now) {
-            if !std::mem::replace(&mut trimming.asked, true) {
+            if !std::mem::replace(&mut trimming.snapshot_requested, true) {
                 context.flush().await;
             }
             // Repeated requests have no effect while a snapshot is being made.
@@ -277,13 +292,15 @@ async fn trim_log(context: Weak<Context>, task: Task) {
             if context.raft.trigger().purge_log(upto).await.is_err() {
                 return;
             }
-            // Only after the request, so that a new stream does not start from entries that are about to be purged.
+            // Only after the request, so that a new stream does not start from entries that are
+            // about to be purged.
             purge_upto.send_replace(Some(upto));
         }
     }
 }
 
-/// Ends the transfers to removed nodes, and those of replaced snapshots that take more disk space than is free.
+/// Ends the transfers to removed nodes, and those of replaced snapshots that take more disk space
+/// than is free.
 fn end_useless_deliveries(context: &Context, supplier: &Supplier, newest: Option<u64>, free_bytes: u64) {
     for (to, snapshot) in supplier.deliveries() {
         if !context.is_member(to) {
@@ -325,13 +342,13 @@ impl Expiry {
 
 fn log_status(context: &Context, initial_bytes: u64) -> LogStatus {
     let members = context.members();
-    let mine = members.iter().position(|(member, _)| member.node_id == context.identity.node_id);
+    let position = members.iter().position(|(member, _)| member.node_id == context.identity.node_id);
     LogStatus {
         applied: context.state.last_applied().map(|id| id.index),
         snapshot: context.state.snapshot().and_then(|snapshot| snapshot.index()),
         raft_snapshot: context.raft.metrics().borrow_watched().snapshot.map(|id| id.index),
         logged: initial_bytes + context.metrics.log_bytes_total.get(),
-        turn: (mine.unwrap_or(0) as u64, members.len().max(1) as u64),
+        turn: (position.unwrap_or(0) as u64, members.len().max(1) as u64),
     }
 }
 
@@ -451,7 +468,8 @@ mod tests {
         assert_eq!(purges.collect::<Vec<_>>(), [160; 84], "each purge leaves the budget of 160 entries");
     }
 
-    /// A purge is requested only once, so one that openraft ignores would leave the log in place until the next snapshot.
+    /// A purge is requested only once, so one that openraft ignores would leave the log in place
+    /// until the next snapshot.
     #[tokio::test(flavor = "multi_thread")]
     async fn purge_waits_until_raft_knows_the_snapshot() {
         let voter = SoleVoter::start().await;
