@@ -17,7 +17,7 @@
 //! 1. In a *ReadIndex round*, the node learns from a quorum which entry it must apply first. Concurrent reads share a round.
 //! 2. The node waits until it has applied that entry, and then reads its local RocksDB.
 //!
-//! Terms used throughout this module:
+//! Terms used throughout this crate:
 //!
 //! - A *central* node may vote and lead. A *provincial* node is always a learner.
 //! - The *state* is the state machine's database.
@@ -67,7 +67,7 @@
 //! | `replication::network` | Heartbeats share a stream. | Raft answers each one. A timeout discards the stream, so responses cannot be mixed up. |
 //! | `replication::stream_end`, `inbound::backlog` | Streams end or pause. | Loss and delay. |
 //! | `inbound::append`, `history`, `peers::incarnations` | Requests are refused, and vote requests are withheld. | Loss. The checks see the request exactly as Raft would. |
-//! | `trust` | Requests from a node that is not known to vote, and a learner's higher vote, are dropped. | Loss. |
+//! | `host::trust` in `dancu-node` | Requests from a node that is not known to vote, and a learner's higher vote, are dropped. | Loss. |
 //! | `replication::supplier`, `replication::receiving` | A transfer outlives its leadership. Later leaders' entries wait for it, and it is installed when one of them calls. | A snapshot has only committed entries; `replication::receiving` has the argument. |
 //! | `inbound` | The leader that authorized a leadership transfer is inferred from the term. | It only lifts a lease, which affects timing alone. |
 //! | `leadership`, `quorum_read` | ReadIndex rounds bypass Raft. | Quorums intersect; both files have the proof. The read index is sampled before the vote. |

@@ -429,7 +429,7 @@ impl Monitor {
         // The lease does not grow with the round-trip time, so neither does the limit for its
         // expiry.
         let limit_of =
-            |cause| if cause == StallCause::Commit && !lease.is_zero() { MIN_LIMIT } else { limit };
+            |cause| if cause == StallCause::Commit && lease >= MIN_LIMIT { MIN_LIMIT } else { limit };
 
         let waits = CAUSES.into_iter().zip([log, state, audit, commit, leader, inbound]);
         let stalls: Vec<_> =

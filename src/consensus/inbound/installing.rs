@@ -56,6 +56,9 @@ impl Inbound {
         let vote = convert::required_vote(vote.as_ref()).map_err(|e| malformed(&e))?;
         let manifest = manifest.ok_or_else(|| Status::invalid_argument("the offer has no manifest"))?;
 
+        // An installation may be in progress for a sender that lost its connection before the
+        // response.
+        let _installing = self.receiving.installing.lock().await;
         let is_deposed = vote < self.context.raft.metrics().borrow_watched().vote;
         if is_deposed && !self.receiving.continues(&manifest.id, self.context.applied().unwrap_or(0)) {
             return Err(Status::failed_precondition("this node follows a later leader"));
@@ -64,9 +67,6 @@ impl Inbound {
 
         let id = manifest.id.clone();
         let files = manifest.files.len();
-        // An installation may be in progress for a sender that lost its connection before the
-        // response.
-        let _installing = self.receiving.installing.lock().await;
         let existing = self.context.state.snapshot().filter(|existing| existing.manifest().id == manifest.id);
         let (have, offered) = if let Some(existing) = existing {
             (manifest.files.iter().map(|file| file.size).collect(), Offered::Here(existing))
@@ -126,6 +126,9 @@ impl Inbound {
             let is_new = matches!(received, Offered::Arriving(_));
             let response = inbound.install(vote, received).await;
             metrics.snapshots_installed_total.inc_by(u64::from(is_new && response.is_ok()));
+            if response.is_err() {
+                inbound.receiving.abandon();
+            }
             drop(installing);
             response
         });

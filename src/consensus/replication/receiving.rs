@@ -6,9 +6,9 @@
 //! while the supplier continues. Once the snapshot is installed, the leader finds that its log
 //! connects to it.
 //!
-//! The node abandons the transfer if the supplier stays silent while a leader is waiting, or if the
-//! cluster may need this node in order to commit. An offer from the current leader always replaces
-//! the transfer.
+//! The node abandons the transfer if the supplier stays silent while a leader is waiting, if the
+//! snapshot cannot be installed, or if the cluster may need this node in order to commit. An offer
+//! from the current leader always replaces the transfer.
 //!
 //! # Why a former leader's snapshot is safe
 //!
@@ -78,10 +78,18 @@ impl Receiving {
         Ok(receiving)
     }
 
-    /// Records that a transfer starts or resumes.
+    /// Records that a transfer starts or resumes. Only data ends a supplier's silence: it may be able
+    /// to repeat its offer, but not to send anything.
     pub fn begins(&self, progress: Progress) {
-        *self.transfer.lock() =
-            Some(IncomingTransfer { progress, silence: Duration::ZERO, last_check: Instant::now() });
+        let mut transfer = self.transfer.lock();
+        let resumed = transfer.take().filter(|earlier| earlier.progress.id == progress.id);
+        let silence = resumed.map_or(Duration::ZERO, |earlier| earlier.silence);
+        *transfer = Some(IncomingTransfer { progress, silence, last_check: Instant::now() });
+    }
+
+    /// Stops waiting for the supplier. Only the current leader can resume the transfer.
+    pub(crate) fn abandon(&self) {
+        *self.transfer.lock() = None;
     }
 
     /// Adds received bytes. Returns the progress when a log line is due.
@@ -201,6 +209,18 @@ mod tests {
             assert!(receiving.continues("one", 0) && !receiving.continues("another", 0));
             assert_eq!(wait(&receiving).await, expected);
             assert!(!receiving.continues("one", 0));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn repeated_offers_without_data_do_not_hold_entries_forever() {
+        let receiving = receiving(0);
+        let offered = receiving.now(0).unwrap();
+        let begun = Instant::now();
+        while receiving.holds_entries(0, || false) {
+            assert!(begun.elapsed() < 2 * MIN_SILENCE);
+            receiving.begins(offered.clone());
+            advance(POLL_INTERVAL).await;
         }
     }
 

@@ -37,6 +37,8 @@ pub struct Supplier(Arc<Mutex<BTreeMap<u64, RunningTransfer>>>);
 struct RunningTransfer {
     /// Expires when the transfer ends.
     snapshot: Weak<Snapshot>,
+    /// Locked while a transfer to this receiver runs, so that its successor waits for its end.
+    turn: Arc<tokio::sync::Mutex<()>>,
     _give_up_on_drop: DropGuard,
 }
 
@@ -45,6 +47,21 @@ impl Supplier {
     pub fn deliveries(&self) -> Vec<(u64, Arc<Snapshot>)> {
         let transfers = self.0.lock();
         transfers.iter().filter_map(|(to, transfer)| Some((*to, transfer.snapshot.upgrade()?))).collect()
+    }
+
+    /// Registers a transfer, and gives up the previous one to the same receiver. Returns a token that
+    /// is cancelled when this one is given up, and the receiver's [turn](RunningTransfer::turn).
+    fn register(&self, transfer: &Transfer) -> (CancellationToken, Arc<tokio::sync::Mutex<()>>) {
+        let mut transfers = self.0.lock();
+        let turn = transfers.get(&transfer.to).map(|previous| previous.turn.clone()).unwrap_or_default();
+        let given_up = CancellationToken::new();
+        let running = RunningTransfer {
+            snapshot: Arc::downgrade(&transfer.snapshot),
+            turn: turn.clone(),
+            _give_up_on_drop: given_up.clone().drop_guard(),
+        };
+        transfers.insert(transfer.to, running);
+        (given_up, turn)
     }
 
     pub fn give_up(&self, to: u64) {
@@ -103,33 +120,38 @@ fn spawn(
         pace: pace_for(delivery.to, &replication.state),
     };
 
-    let given_up = CancellationToken::new();
-    let snapshot = Arc::downgrade(&transfer.snapshot);
-    let running = RunningTransfer { snapshot, _give_up_on_drop: given_up.clone().drop_guard() };
-    replication.supplier.0.lock().insert(delivery.to, running);
-
+    let (given_up, turn) = replication.supplier.register(&transfer);
     let state = replication.state.clone();
-    let stopping = replication.stopping.clone();
-    Ok(runtime.spawn(async move {
-        let sending = async {
-            if origin == Origin::Restart {
-                return transfer.run().await;
-            }
-            // No snapshot is kept for a node that is down. openraft retries, with the newest one.
-            let have = transfer.offer().await?;
-            update_record(&state, &delivery, StateStore::begin_delivery).await;
-            transfer.run_from(Some(have)).await
-        };
-        let result = tokio::select! {
-            biased;
-            () = stopping.cancelled() => return Err(Status::unavailable("this node is stopping")),
-            () = given_up.cancelled() => Err(Status::unavailable("the transfer was given up")),
-            result = sending => result,
-        };
-
+    let delivering = async move {
+        let _turn = turn.lock().await;
+        let result = deliver(&transfer, &delivery, origin, &state, &given_up).await;
         update_record(&state, &delivery, StateStore::end_delivery).await;
         result
-    }))
+    };
+
+    // When this node stops, the record stays for its next start.
+    let delivering = replication.stopping.clone().run_until_cancelled_owned(delivering);
+    let stopped = || Err(Status::unavailable("this node is stopping"));
+    Ok(runtime.spawn(async move { delivering.await.unwrap_or_else(stopped) }))
+}
+
+/// Runs a transfer until it ends or is given up.
+async fn deliver(
+    transfer: &Transfer,
+    delivery: &Delivery,
+    origin: Origin,
+    state: &StateStore,
+    given_up: &CancellationToken,
+) -> Result<Vote, Status> {
+    let cancelled = || Status::unavailable("the transfer was given up");
+    let mut have = None;
+    if origin == Origin::New {
+        // No snapshot is kept for a node that is down. openraft retries, with the newest one.
+        have = Some(given_up.run_until_cancelled(transfer.offer()).await.ok_or_else(cancelled)??);
+        // Not cancelled, or the record could be written after its removal.
+        update_record(state, delivery, StateStore::begin_delivery).await;
+    }
+    given_up.run_until_cancelled(transfer.run_from(have)).await.ok_or_else(cancelled)?
 }
 
 /// Updates the stored record of a transfer. After a failure, the transfer only starts over at the
