@@ -1,5 +1,5 @@
 //! Consensus: a single replicated log, and a member that takes part in it. This is the only crate that uses openraft.
-//! It knows nothing of backups, audit logs, receipts or the registry's API, which `dancu-node` builds around it.
+//! `dancu-node` builds backups, audit logs, receipts and the registry's API around it.
 //!
 //! [`Consensus::start`] runs a member on its stores. The member offers a handle for each way of acting on the
 //! cluster: [`Writer`] proposes, [`Reader`] and [`Consensus::read`] make local reads safe, and [`Members`] changes
@@ -72,7 +72,7 @@
 //! | `inbound` | The leader that authorized a leadership transfer is inferred from the term. | It only lifts a lease, which affects timing alone. |
 //! | `leadership`, `quorum_read` | ReadIndex rounds bypass Raft. | Quorums intersect; both files have the proof. The read index is sampled before the vote. |
 //! | `barrier`, `age` | Reads wait for the state machine directly. | They wait for a log id, which identifies all entries up to it. |
-//! | `timers`, `stall` | Our timers start heartbeats and elections, and a leader may stay silent. | Timing only. |
+//! | `timers`, `stall`, `withdrawal` | Our timers start heartbeats and elections. A leader may stay silent, and a follower may ignore it. | Timing and loss. |
 //! | `proposer` | Writes are decided on uncommitted state. | An entry is appended only under the leadership that decided it, takes effect only on the state that it names, and is acknowledged after its commit. |
 //! | `state_machine` | Applying waits for the local disk, and a snapshot waits for a quorum's hashes. | Delay. Truncating the log lowers its durable position. |
 //! | `trimming` | We decide when to take snapshots and purge. | openraft purges only what a snapshot covers and no stream reads. |

@@ -4,8 +4,10 @@
 //! |---|---|
 //! | `timers` | heartbeats and elections, adapted to measured round-trip times |
 //! | `stall` | detecting a node that runs but makes no progress, and replacing a stalled leader |
+//! | `withdrawal` | replacing a leader that its followers cannot call |
 //! | `presence` | logging when a node stops responding to the leader, and when it is back |
 
 pub mod presence;
 pub mod stall;
 pub mod timers;
+mod withdrawal;

@@ -19,7 +19,7 @@
 //! it sends no heartbeats and accepts no writes or reads. The other voters then elect a successor
 //! as they would after a crash. Unlike a leadership transfer, this does not need a successor that
 //! has the whole log, and the leader simply resumes if nobody wins. Yielding affects only timing,
-//! never safety.
+//! never safety. If the leader cannot see that it should yield, a follower acts: see `withdrawal`.
 //!
 //! A hung read makes the leader yield only if it holds up a write. Otherwise the node reports the
 //! stall and sends its clients elsewhere, but it still commits the writes that other nodes forward.
@@ -57,11 +57,12 @@ use tokio::time::{Instant, sleep};
 use crate::context::Context;
 use crate::engine::types::Raft;
 use crate::error::Error;
+use crate::health::withdrawal::{Leadership, Observation, Withdrawal};
 use crate::peers::client::LastResponse;
 
 /// The interval between checks. Each check counts as exactly this long, so that a paused process
 /// does not mistake the pause for a stall.
-const TICK: Duration = Duration::from_millis(250);
+pub(super) const TICK: Duration = Duration::from_millis(250);
 
 /// The minimum stall limit.
 const MIN_LIMIT: Duration = Duration::from_secs(2);
@@ -132,6 +133,10 @@ struct Shared {
     /// The duration of the longest disk operation in progress.
     hung_for: Duration,
     yields_until: Option<Instant>,
+    /// True if a voter has asked for a pre-vote since the last check.
+    was_asked_for_pre_vote: bool,
+    /// The last leader that this node has withdrawn from, and until when.
+    withdrawn: Option<(Leadership, Instant)>,
     /// True while the other voters form a working quorum without this node.
     is_dispensable: bool,
     /// The numbers of the current [`WriteWait`]s, and of the last one.
@@ -162,6 +167,16 @@ impl Stalls {
     /// Records a call from another node.
     pub fn called_by(&self, node: u64) {
         self.0.lock().callers.insert(node);
+    }
+
+    /// Records a request for a pre-vote.
+    pub(crate) fn asked_for_pre_vote(&self) {
+        self.0.lock().was_asked_for_pre_vote = true;
+    }
+
+    /// True while this node drops the requests of this leader.
+    pub(crate) fn has_withdrawn_from(&self, leadership: Leadership) -> bool {
+        self.0.lock().withdrawn.is_some_and(|(from, until)| from == leadership && Instant::now() < until)
     }
 
     /// The stall at the last check, if any.
@@ -218,7 +233,7 @@ fn millis(duration: Duration) -> u64 {
 
 /// Measures how long a node has been waiting for the same thing.
 #[derive(Clone, Copy, Default)]
-struct Wait {
+pub(super) struct Wait {
     awaited: Option<(u64, u64)>,
     lasted: Duration,
 }
@@ -226,7 +241,7 @@ struct Wait {
 impl Wait {
     /// Records what the node is waiting for at this check, identified by numbers that change with
     /// any progress. Returns how long the wait has lasted.
-    fn check(&mut self, awaited: Option<(u64, u64)>) -> Duration {
+    pub(super) fn check(&mut self, awaited: Option<(u64, u64)>) -> Duration {
         self.lasted =
             if awaited.is_some() && awaited == self.awaited { self.lasted + TICK } else { Duration::ZERO };
         self.awaited = awaited;
@@ -318,7 +333,7 @@ fn longest<K: Ord>(lasted: &mut BTreeMap<K, Duration>, current: impl IntoIterato
 
 /// The past yields of this node, which raise the limit for the next one.
 #[derive(Default)]
-struct Backoff {
+pub(super) struct Backoff {
     /// The term of the last yield, the number of yields in that term, and when the last yield ends.
     last: Option<(u64, u32, Instant)>,
     /// The times of the yields caused by a lack of commits.
@@ -331,7 +346,7 @@ impl Backoff {
     }
 
     /// True if a leader that has been waiting for `waited` must yield now.
-    fn is_due(&self, term: u64, cause: StallCause, waited: Duration, limit: Duration) -> bool {
+    pub(super) fn is_due(&self, term: u64, cause: StallCause, waited: Duration, limit: Duration) -> bool {
         let doubled = |times: u32| limit * (1 << times.min(MAX_DOUBLINGS));
         let recent = self
             .for_commits
@@ -342,7 +357,7 @@ impl Backoff {
         may_repeat && waited >= doubled(u32::try_from(recent.count()).unwrap_or(MAX_DOUBLINGS))
     }
 
-    fn record(&mut self, term: u64, cause: StallCause, until: Instant) {
+    pub(super) fn record(&mut self, term: u64, cause: StallCause, until: Instant) {
         self.last = Some((term, self.in_term(term).map_or(1, |(times, _)| times.saturating_add(1)), until));
         self.for_commits.retain(|at| at.elapsed() < COMMIT_BACKOFF_PERIOD);
         if cause == StallCause::Commit {
@@ -371,6 +386,7 @@ struct Monitor {
     /// The time of the leader's last response, as of the previous check.
     leader_responded_at: Option<Instant>,
     backoff: Backoff,
+    withdrawal: Withdrawal,
 }
 
 /// Checks this node until the task is aborted. `election_timeout` returns the maximum timeout for
@@ -420,6 +436,8 @@ impl Monitor {
         } else {
             self.follower_waits(context, &responses)
         };
+        let reaches_quorum = context.is_majority(|voter| *voter == me || recent(voter).is_some());
+        self.check_withdrawal(context, !leader.is_zero(), reaches_quorum, election_timeout);
 
         // The lease also expires if the other voters' disks are slow, or while this leader yields
         // for another cause.
@@ -432,12 +450,8 @@ impl Monitor {
             |cause| if cause == StallCause::Commit && lease >= MIN_LIMIT { MIN_LIMIT } else { limit };
 
         let waits = CAUSES.into_iter().zip([log, state, audit, commit, leader, inbound]);
-        let stalls: Vec<_> =
-            waits.clone().filter(|((cause, ..), waited)| *waited >= limit_of(*cause)).collect();
-        for ((cause, label, _), waited) in waits {
-            let seconds = if waited >= limit_of(cause) { waited.as_secs_f64() } else { 0.0 };
-            context.metrics.stalled_seconds.get_or_create(&StallLabels { cause: label }).set(seconds);
-        }
+        let stall = report(context, waits, limit_of);
+        log_change(self.stalls.current().as_ref(), stall.as_ref());
 
         let term = context.term();
         let for_writes = self.state.for_writes;
@@ -450,12 +464,6 @@ impl Monitor {
             self.backoff.record(term, cause, Instant::now() + 2 * election_timeout);
         }
 
-        let stall = stalls.first().map(|((cause, _, detail), waited)| Stall {
-            cause: (*cause).into(),
-            duration_ms: millis(*waited),
-            detail: (*detail).to_owned(),
-        });
-        log_change(self.stalls.current().as_ref(), stall.as_ref());
         let mut shared = self.stalls.0.lock();
         shared.stall = stall;
         shared.is_audit_stalled = audit >= limit;
@@ -463,6 +471,25 @@ impl Monitor {
         shared.waiting = log.max(if leads { for_writes.max(commit) } else { state });
         shared.hung_for = self.log.write.lasted.max(self.audit.write.lasted).max(state);
         shared.yields_until = self.backoff.in_term(term).filter(|_| leads).map(|(_, until)| until);
+    }
+
+    fn check_withdrawal(
+        &mut self,
+        context: &Context,
+        is_leader_silent: bool,
+        reaches_quorum: bool,
+        election_timeout: Duration,
+    ) {
+        let observed = Observation {
+            silent_leader: context.leader().filter(|_| is_leader_silent).map(|id| (context.term(), id)),
+            was_asked_for_pre_vote: std::mem::take(&mut self.stalls.0.lock().was_asked_for_pre_vote),
+            reaches_quorum,
+        };
+        let limit = MIN_LIMIT.max(election_timeout);
+        if let Some(withdrawn) = self.withdrawal.check(observed, limit, election_timeout) {
+            tracing::info!("this node cannot call the leader, and ignores it so that another can be elected");
+            self.stalls.0.lock().withdrawn = Some(withdrawn);
+        }
     }
 
     /// The waits for the log, the state and the audit log.
@@ -530,6 +557,26 @@ impl Monitor {
         }
         self.inbound.check((!is_reached).then_some((leader, 0)))
     }
+}
+
+/// Sets the metric of each cause, and returns the first stall.
+fn report(
+    context: &Context,
+    waits: impl Iterator<Item = (CauseDescription, Duration)>,
+    limit_of: impl Fn(StallCause) -> Duration,
+) -> Option<Stall> {
+    let mut first = None;
+    for ((cause, label, detail), waited) in waits {
+        let is_stalled = waited >= limit_of(cause);
+        let seconds = if is_stalled { waited.as_secs_f64() } else { 0.0 };
+        context.metrics.stalled_seconds.get_or_create(&StallLabels { cause: label }).set(seconds);
+
+        if is_stalled && first.is_none() {
+            first =
+                Some(Stall { cause: cause.into(), duration_ms: millis(waited), detail: detail.to_owned() });
+        }
+    }
+    first
 }
 
 fn log_change(before: Option<&Stall>, now: Option<&Stall>) {

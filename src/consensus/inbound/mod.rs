@@ -150,6 +150,9 @@ impl Inbound {
         #[cfg(debug_assertions)]
         hooks::delay(hooks::Stage::Receive).await;
         self.replication.stalls.called_by(from);
+        if request.vote.is_some_and(|vote| self.replication.stalls.has_withdrawn_from((vote.term, from))) {
+            return Err(Status::unavailable("this node cannot call its leader, and awaits an election"));
+        }
         self.hold_entries(&request).await?;
         if request.max_part > 0 {
             self.replication.credit.limit_parts(request.max_part);
@@ -174,6 +177,7 @@ impl Inbound {
     }
 
     pub async fn pre_vote(&self, request: &VoteRequest) -> Result<VoteResponse, Status> {
+        self.replication.stalls.asked_for_pre_vote();
         let response = self.context.raft.pre_vote(raft_vote_request(&self.context, request)?).await;
         Ok(vote_response(&response.map_err(unavailable)?))
     }

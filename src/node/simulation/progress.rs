@@ -63,6 +63,19 @@ fn leader_that_can_be_called_but_cannot_call_is_replaced() {
 
 #[test]
 #[ignore = "slow"]
+fn leader_that_nobody_can_call_is_replaced_although_it_reaches_only_one_follower() {
+    for effect in [Effect::Reset, Effect::ClogRequests] {
+        let mut script = Script::start(|_| ());
+        let [leader, reached, other] = script.voters()[..] else { panic!("the script is for three voters") };
+        script.impair(&[(&[reached, other], &[leader], effect), (&[leader], &[other], effect)]);
+
+        let limit = Duration::from_secs(7);
+        script.run(async move |cluster| writes_resume(&[client(&cluster, other)], limit).await).unwrap();
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn leader_whose_lease_keeps_expiring_reports_that_and_is_replaced() {
     for round_trip_ms in [450, 500, 550, 585] {
         let mut script = Script::start(|_| ());
