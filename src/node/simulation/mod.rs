@@ -325,17 +325,23 @@ fn check_history(
     })
 }
 
+/// Prints the nodes' logs if `DANCU_LOG` is set to a log level.
+fn print_logs_if_requested() {
+    if let Ok(level) = std::env::var("DANCU_LOG") {
+        let levels: Targets = level.parse().expect("DANCU_LOG is a level, or some as in openraft=debug,info");
+        let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(std::io::stderr);
+        // Fails if an earlier run in this process has done it.
+        drop(tracing_subscriber::registry().with(lines).with(levels).try_init());
+    }
+}
+
 /// Whether there was a panic, which would otherwise go unnoticed in a task of a node.
 static PANICKED: AtomicBool = AtomicBool::new(false);
 
 /// Calls `run`, and turns a panic in a node into an error. Call it only once per process, because tokio's global counters
 /// influence its scheduling.
 fn run_catching_panics<T: Send + 'static>(seed: u64, run: fn(u64) -> Result<T, String>) -> Result<T, String> {
-    if let Ok(level) = std::env::var("DANCU_LOG") {
-        let levels: Targets = level.parse().expect("DANCU_LOG is a level, or some as in openraft=debug,info");
-        let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(std::io::stderr);
-        tracing_subscriber::registry().with(lines).with(levels).init();
-    }
+    print_logs_if_requested();
     let usual = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
         PANICKED.store(true, Ordering::Relaxed);

@@ -15,7 +15,7 @@ use turmoil::Sim;
 
 use super::cluster::Cluster;
 use super::elections::{cluster_with, until};
-use super::operator;
+use super::{operator, print_logs_if_requested};
 use crate::raft::Node;
 
 pub struct Script {
@@ -28,6 +28,8 @@ pub struct Script {
 impl Script {
     /// Forms a cluster of nearby nodes.
     pub fn start(adjust: impl Fn(&mut NodeConfig)) -> Self {
+        print_logs_if_requested();
+        set_link_faults(Vec::new());
         let (sim, cluster) = cluster_with(Duration::from_millis(2), adjust);
         let mut script = Self { sim, cluster, clients_started: 0, people_created: 0 };
         script.run(async |cluster| operator::form(&cluster).await.unwrap());
