@@ -97,7 +97,7 @@ async fn sign(trail: Weak<AuditTrail>, interval: Duration) {
 /// the log is empty.
 ///
 /// # Errors
-/// As [`Replica::write`]; [`Error::Fault`] when the log contradicts the cluster's checkpoint.
+/// If the write fails, or [`Error::Fault`] when the log contradicts the cluster's checkpoint.
 pub async fn checkpoint(
     consensus: &Consensus,
     audit: &Arc<Audit>,
@@ -193,7 +193,7 @@ impl AuditTrail {
     /// This node's newest checkpoint of the write log, which covers all acknowledged writes if they can be copied in time.
     ///
     /// # Errors
-    /// As [`Node::fetch_audit`] and [`Replica::write`].
+    /// If this node is not a voter with an audit log, or if the checkpoint cannot be committed.
     pub(crate) async fn write_log_checkpoint(&self, deadline: Instant) -> Result<Option<Checkpoint>, Error> {
         let audit = self.central_audit()?;
         write_log::catch_up(&self.consensus, audit, deadline.min(Instant::now() + COPY_TIMEOUT)).await;
