@@ -1,20 +1,41 @@
-//! Replaces the system's random number source with a seeded generator in threads that run a simulation.
+//! Removes the system's two sources of nondeterminism from threads that run a simulation: its random
+//! numbers and its monotonic clock. Libraries use both directly.
 //!
-//! The standard library seeds its hash maps from `getrandom`, and tokio uses the same source of randomness to choose the order in
-//! which it wakes waiting tasks. A simulation is reproducible only if it controls this source. This is a separate crate because
-//! overriding a C library symbol requires unsafe code, and dancu's own crates contain none.
+//! - The standard library seeds its hash maps from `getrandom`, and tokio uses it to choose the order in
+//!   which it wakes waiting tasks.
+//! - h2 forgets a reset stream after one second of real time. It then responds to a late frame instead of
+//!   ignoring it, so a run would depend on the speed of the machine.
+//!
+//! This is a separate crate because overriding a C library symbol requires unsafe code, and dancu's own
+//! crates contain none.
 
 use std::cell::Cell;
+use std::mem::MaybeUninit;
+
+use rustix::time::{ClockId, Timespec};
 
 thread_local! {
     /// The state of the generator; `None` until the thread has a seed.
     static STATE: Cell<Option<u64>> = const { Cell::new(None) };
+    /// The time at which the monotonic clock stopped; `None` until the thread has a seed.
+    static STOPPED_AT: Cell<Option<Timespec>> = const { Cell::new(None) };
 }
 
-/// Seeds the random number source for this thread. Call it before anything else in the thread, because the thread's hash map keys
-/// are generated only once.
+/// Seeds the random numbers of this thread, and stops its monotonic clock. tokio's paused clocks still
+/// advance. Call it before anything else in the thread, because the thread's hash map keys are generated
+/// only once.
 pub fn seed(seed: u64) {
     STATE.set(Some(seed));
+    STOPPED_AT.set(Some(rustix::time::clock_gettime(ClockId::Monotonic)));
+}
+
+/// Overrides the C library's clock_gettime(2) for the whole program.
+#[unsafe(no_mangle)]
+extern "C" fn clock_gettime(clock: i32, time: Option<&mut MaybeUninit<Timespec>>) -> i32 {
+    let (Ok(clock), Some(time)) = (ClockId::try_from(clock), time) else { return -1 };
+    let stopped_at = STOPPED_AT.get().filter(|_| clock == ClockId::Monotonic);
+    time.write(stopped_at.unwrap_or_else(|| rustix::time::clock_gettime(clock)));
+    0
 }
 
 /// Overrides the C library's getrandom(2). The linker uses this function for the whole program.

@@ -86,6 +86,7 @@ pub fn elapsed() -> Option<Duration> {
 }
 
 /// Installs the simulation, and seeds the random numbers of this thread, including those of the system.
+/// The system's monotonic clock stops for this thread.
 pub fn seed(seed: u64) {
     dancu_defects::require_hooks();
     SIMULATION.install();
@@ -192,5 +193,21 @@ impl TryRng for Random {
     fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), Infallible> {
         RANDOM.with_borrow_mut(|random| random.fill_bytes(bytes));
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::thread;
+    use std::time::Instant;
+
+    #[test]
+    fn real_time_passes_only_outside_a_simulation() {
+        super::seed(1);
+        let before = Instant::now();
+        let elsewhere = thread::spawn(Instant::now).join().unwrap();
+
+        assert!(elsewhere > before);
+        assert_eq!(Instant::now(), before);
     }
 }
