@@ -84,10 +84,11 @@ impl LastResponse {
 pub(crate) struct Promotions(Mutex<BTreeMap<u64, Weak<()>>>);
 
 impl Promotions {
-    /// Trusts a node until the result is dropped.
+    /// Trusts a node until the results of all calls for it are dropped.
     pub fn begin(&self, node: u64) -> Arc<()> {
-        let handle = Arc::new(());
-        self.0.lock().insert(node, Arc::downgrade(&handle));
+        let mut handles = self.0.lock();
+        let handle = handles.get(&node).and_then(Weak::upgrade).unwrap_or_default();
+        handles.insert(node, Arc::downgrade(&handle));
         handle
     }
 
@@ -456,6 +457,17 @@ mod tests {
     use dancu_store::storage::data_dir::Identity;
 
     use super::*;
+
+    #[test]
+    fn learner_is_trusted_until_its_last_promotion_ends() {
+        let promotions = Promotions::default();
+        let first = promotions.begin(4);
+        drop(promotions.begin(4));
+        assert!(promotions.contains(4));
+
+        drop(first);
+        assert!(!promotions.contains(4));
+    }
 
     #[tokio::test(start_paused = true)]
     async fn calls_to_a_peer_that_drops_connection_attempts_time_out_together() {

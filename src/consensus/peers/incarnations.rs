@@ -81,6 +81,8 @@ struct Contact {
     is_introduced: bool,
     /// Held while an incoming call is verified by a request to the member's address.
     verification_lock: Arc<tokio::sync::Mutex<()>>,
+    /// Held while a response is recorded, so that an older one cannot overtake it on the way to the disk.
+    recording_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl PeerIncarnations {
@@ -193,14 +195,12 @@ impl PeerIncarnations {
         (start, newest): (u64, u64),
         sent_at: Instant,
     ) -> Result<(), StorageError> {
-        if start == 0
-            || self
-                .contacts
-                .lock()
-                .get(&member)
-                .and_then(|contact| contact.verified)
-                .is_some_and(|verified| verified.1 > sent_at)
-        {
+        let recording_lock = self.contacts.lock().entry(member).or_default().recording_lock.clone();
+        let _recording = recording_lock.lock().await;
+
+        let verified = self.contacts.lock().get(&member).and_then(|contact| contact.verified);
+        let has_newer_response = verified.is_some_and(|(_, verified_at)| verified_at > sent_at);
+        if start == 0 || has_newer_response {
             return Ok(());
         }
 
@@ -309,6 +309,22 @@ mod tests {
         incarnations.record_response(2, (8, 81), Instant::now()).await.unwrap();
         assert_eq!((incarnations.other_process(2, 9), incarnations.other_process(2, 8)), (8, 0));
         assert!(incarnations.is_known_process(2, 8));
+    }
+
+    #[tokio::test]
+    async fn older_response_does_not_replace_one_that_is_being_stored() {
+        let (_dir, incarnations) = incarnations();
+        let earlier = Instant::now();
+        let later = earlier + Duration::from_secs(1);
+
+        for member in 2..20 {
+            let newer = incarnations.record_response(member, (8, 80), later);
+            let older = incarnations.record_response(member, (7, 70), earlier);
+            tokio::try_join!(biased; newer, older).unwrap();
+
+            assert!(incarnations.is_known_process(member, 8));
+            assert_eq!(incarnations.claim(member).receiver, 80);
+        }
     }
 
     #[test]
