@@ -8,14 +8,31 @@ use dancu_testkit::simulated::{Effect, LinkFault, set_link_faults};
 /// Long enough for both ends of a connection to notice a reset.
 const RESET: Duration = Duration::from_millis(4);
 
-/// The faults, each with the time at which it heals.
 #[derive(Default)]
-pub struct Links(Vec<(LinkFault, Duration)>);
+pub struct Links {
+    /// The faults, each with the time at which it heals.
+    active: Vec<(LinkFault, Duration)>,
+    /// Future faults, each with the time at which it begins.
+    scheduled: Vec<(LinkFault, Duration)>,
+}
 
 impl Links {
     pub fn add(&mut self, fault: LinkFault, until: Duration) {
-        self.0.push((fault, until));
+        self.active.push((fault, until));
         self.publish();
+    }
+
+    /// Schedules a fault that does not heal by itself.
+    pub fn schedule(&mut self, fault: LinkFault, from: Duration) {
+        self.scheduled.push((fault, from));
+    }
+
+    /// Activates the scheduled faults that begin by `now`.
+    pub fn begin_scheduled(&mut self, now: Duration) {
+        let due: Vec<_> = self.scheduled.extract_if(.., |(_, from)| *from <= now).collect();
+        for (fault, _) in due {
+            self.add(fault, Duration::MAX);
+        }
     }
 
     /// Breaks the open connections of a link, and then applies `fault` to the new ones.
@@ -40,17 +57,17 @@ impl Links {
     }
 
     pub fn are_healthy(&self) -> bool {
-        self.0.is_empty()
+        self.active.is_empty()
     }
 
     fn retain(&mut self, lasts: impl Fn(&(LinkFault, Duration)) -> bool) {
-        if !self.0.iter().all(&lasts) {
-            self.0.retain(lasts);
+        if !self.active.iter().all(&lasts) {
+            self.active.retain(lasts);
             self.publish();
         }
     }
 
     fn publish(&self) {
-        set_link_faults(self.0.iter().map(|(fault, _)| *fault).collect());
+        set_link_faults(self.active.iter().map(|(fault, _)| *fault).collect());
     }
 }

@@ -28,7 +28,7 @@
 //! - `check` checks the requests and responses that these clients recorded.
 //!
 //! The `turmoil` crate gives each host a runtime whose clock advances only with the simulation, and a network that drops, holds
-//! and delays messages. `src/store/testing/simulated.rs` replaces the other sources of nondeterminism: the log's I/O thread
+//! and delays messages. `tests/testkit/simulated` replaces the other sources of nondeterminism: the log's I/O thread
 //! becomes a task that takes simulated time, blocking work runs inline, and openraft's random numbers come from the seed.
 //!
 //! A simulated crash drops the host's runtime at the end of a simulation step, so all its tasks end at their current await
@@ -232,13 +232,14 @@ fn run(seed: u64) -> Result<(Summary, WorkloadResult), String> {
                 nemesis.heal_majority(&mut sim, now);
                 phase.set(Phase::HealingMajority);
             }
+            Phase::HealingMajority => nemesis.inject_scheduled(now),
             Phase::Healing => {
                 nemesis.heal_all(&mut sim, now);
                 if nemesis.is_over() && cluster.is_healthy() {
                     phase.set(Phase::Ending);
                 }
             }
-            Phase::Forming | Phase::Gray | Phase::HealingMajority | Phase::Ending => {}
+            Phase::Forming | Phase::Gray | Phase::Ending => {}
         }
         if entered.0 != Phase::InjectingFaults && long > TIMEOUT {
             return Err(format!(

@@ -13,7 +13,10 @@ use tokio::time::sleep;
 use super::cluster::Cluster;
 use super::script::{Script, client};
 
-/// The time after which the leader has felt the new faults. An earlier write would prove nothing.
+/// The new faults outside the majority begin within this time.
+pub const LATEST_FAULT: Duration = Duration::from_secs(1);
+
+/// The further time after which the leader has felt the new faults. An earlier write would prove nothing.
 const SETTLING: Duration = Duration::from_secs(1);
 
 /// The time within which writes must resume. It allows for a leader whose earlier yields have raised its stall
@@ -23,7 +26,7 @@ const LIMIT: Duration = Duration::from_secs(35);
 /// Waits until any node acknowledges a write. A node of the majority may be unable to reach a working leader
 /// outside it, and its clients then fail over.
 pub async fn check(cluster: &Cluster) -> Result<(), String> {
-    sleep(SETTLING).await;
+    sleep(LATEST_FAULT + SETTLING).await;
     let writing = (0..cluster.hosts().len())
         .map(|host| Box::pin(async move { writes_resume(&[client(cluster, host)], LIMIT).await }));
     select_ok(writing).await.map(drop).map_err(|why| format!("{why}{}", cluster.describe()))

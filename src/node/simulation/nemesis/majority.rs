@@ -10,6 +10,7 @@ use rand::seq::SliceRandom as _;
 use turmoil::Sim;
 
 use super::{Active, Image, Nemesis, Undo};
+use crate::simulation::progress::LATEST_FAULT;
 use crate::simulation::swarm::pick;
 
 /// Which calls of a voter outside the majority get a further fault.
@@ -38,8 +39,13 @@ impl Nemesis {
         }
 
         for other in others {
-            self.impair_calls(sim, other, &majority);
+            self.impair_calls(sim, other, &majority, now);
         }
+    }
+
+    /// Injects the faults that [`Nemesis::heal_majority`] has scheduled, as they become due.
+    pub fn inject_scheduled(&mut self, now: Duration) {
+        self.links.begin_scheduled(now);
     }
 
     /// Divides the central hosts into a majority and the rest. A leader in the rest can do the most harm.
@@ -59,11 +65,16 @@ impl Nemesis {
         (central, others)
     }
 
-    fn impair_calls(&mut self, sim: &Sim<'_>, host: usize, majority: &[usize]) {
+    /// Schedules faults for the links between a host and the majority. Each begins at its own time, so
+    /// that the voters' logs may differ when the last link fails.
+    fn impair_calls(&mut self, sim: &Sim<'_>, host: usize, majority: &[usize], now: Duration) {
         let impaired = pick(
             &mut self.random,
             [Impaired::None, Impaired::Outgoing, Impaired::Incoming, Impaired::Random],
         );
+        // A firewall rule has the same effect on every link.
+        let common_effect = self.random.random::<bool>().then(|| self.draw_effect());
+
         for link in majority.iter().flat_map(|voter| [(host, *voter), (*voter, host)]) {
             let is_impaired = match impaired {
                 Impaired::None => false,
@@ -72,15 +83,17 @@ impl Nemesis {
                 Impaired::Random => self.random.random(),
             };
             if is_impaired {
-                let trickle = Effect::Trickle(Duration::from_millis(self.random.random_range(5..200)));
-                let effect = pick(
-                    &mut self.random,
-                    [Effect::Reset, Effect::ClogRequests, Effect::ClogResponses, trickle],
-                );
-                tracing::info!(?link, ?effect, "injected");
-                self.links.add(self.link_fault(sim, link, effect), Duration::MAX);
+                let effect = common_effect.unwrap_or_else(|| self.draw_effect());
+                let delay = self.random.random_range(Duration::ZERO..LATEST_FAULT);
+                tracing::info!(?link, ?effect, ?delay, "scheduled");
+                self.links.schedule(self.link_fault(sim, link, effect), now + delay);
             }
         }
+    }
+
+    fn draw_effect(&mut self) -> Effect {
+        let trickle = Effect::Trickle(Duration::from_millis(self.random.random_range(5..200)));
+        pick(&mut self.random, [Effect::Reset, Effect::ClogRequests, Effect::ClogResponses, trickle])
     }
 }
 
