@@ -1,10 +1,12 @@
-//! Removes the system's two sources of nondeterminism from threads that run a simulation: its random
-//! numbers and its monotonic clock. Libraries use both directly.
+//! Removes the system's sources of nondeterminism from threads that run a simulation: its random numbers
+//! and its clocks. Libraries use them directly.
 //!
 //! - The standard library seeds its hash maps from `getrandom`, and tokio uses it to choose the order in
 //!   which it wakes waiting tasks.
 //! - h2 forgets a reset stream after one second of real time. It then responds to a late frame instead of
 //!   ignoring it, so a run would depend on the speed of the machine.
+//! - hyper adds the date to each response. The header's compressed size decides when the response arrives
+//!   over a slow link.
 //!
 //! This is a separate crate because overriding a C library symbol requires unsafe code, and dancu's own
 //! crates contain none.
@@ -14,6 +16,9 @@ use std::mem::MaybeUninit;
 
 use rustix::time::{ClockId, Timespec};
 
+/// The wall clock of a seeded thread: January 2027.
+const WALL_CLOCK: Timespec = Timespec { tv_sec: 1_800_000_000, tv_nsec: 0 };
+
 thread_local! {
     /// The state of the generator; `None` until the thread has a seed.
     static STATE: Cell<Option<u64>> = const { Cell::new(None) };
@@ -21,7 +26,7 @@ thread_local! {
     static STOPPED_AT: Cell<Option<Timespec>> = const { Cell::new(None) };
 }
 
-/// Seeds the random numbers of this thread, and stops its monotonic clock. tokio's paused clocks still
+/// Seeds the random numbers of this thread, and stops its system clocks. tokio's paused clocks still
 /// advance. Call it before anything else in the thread, because the thread's hash map keys are generated
 /// only once.
 pub fn seed(seed: u64) {
@@ -33,8 +38,11 @@ pub fn seed(seed: u64) {
 #[unsafe(no_mangle)]
 extern "C" fn clock_gettime(clock: i32, time: Option<&mut MaybeUninit<Timespec>>) -> i32 {
     let (Ok(clock), Some(time)) = (ClockId::try_from(clock), time) else { return -1 };
-    let stopped_at = STOPPED_AT.get().filter(|_| clock == ClockId::Monotonic);
-    time.write(stopped_at.unwrap_or_else(|| rustix::time::clock_gettime(clock)));
+    time.write(match (clock, STOPPED_AT.get()) {
+        (ClockId::Monotonic, Some(stopped_at)) => stopped_at,
+        (ClockId::Realtime, Some(_)) => WALL_CLOCK,
+        _ => rustix::time::clock_gettime(clock),
+    });
     0
 }
 

@@ -86,7 +86,7 @@ pub fn elapsed() -> Option<Duration> {
 }
 
 /// Installs the simulation, and seeds the random numbers of this thread, including those of the system.
-/// The system's monotonic clock stops for this thread.
+/// The system's clocks stop for this thread.
 pub fn seed(seed: u64) {
     dancu_defects::require_hooks();
     SIMULATION.install();
@@ -199,7 +199,7 @@ impl TryRng for Random {
 #[cfg(test)]
 mod tests {
     use std::thread;
-    use std::time::Instant;
+    use std::time::{Instant, UNIX_EPOCH};
 
     #[test]
     fn real_time_passes_only_outside_a_simulation() {
@@ -209,5 +209,6 @@ mod tests {
 
         assert!(elsewhere > before);
         assert_eq!(Instant::now(), before);
+        assert_eq!(UNIX_EPOCH.elapsed().unwrap().as_secs(), 1_800_000_000);
     }
 }
