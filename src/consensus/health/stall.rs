@@ -436,8 +436,12 @@ impl Monitor {
         } else {
             self.follower_waits(context, &responses)
         };
-        let reaches_quorum = context.is_majority(|voter| *voter == me || recent(voter).is_some());
-        self.check_withdrawal(context, !leader.is_zero(), reaches_quorum, election_timeout);
+        let is_working = |voter: &u64| {
+            let waiting =
+                if *voter == me { Some(log.max(state)) } else { recent(voter).map(|it| it.waiting) };
+            waiting.is_some_and(|waiting| waiting < limit / 2)
+        };
+        self.check_withdrawal(context, !leader.is_zero(), commit, is_working, election_timeout);
 
         // The lease also expires if the other voters' disks are slow, or while this leader yields
         // for another cause.
@@ -477,17 +481,25 @@ impl Monitor {
         &mut self,
         context: &Context,
         is_leader_silent: bool,
-        reaches_quorum: bool,
+        reported_wait: Duration,
+        is_working: impl Fn(&u64) -> bool,
         election_timeout: Duration,
     ) {
+        let me = *context.raft.node_id();
+        let leader = context.leader().filter(|leader| *leader != me && context.is_voter(me));
         let observed = Observation {
-            silent_leader: context.leader().filter(|_| is_leader_silent).map(|id| (context.term(), id)),
+            leader: leader.map(|leader| (context.term(), leader)),
+            is_leader_silent,
+            reported_wait,
             was_asked_for_pre_vote: std::mem::take(&mut self.stalls.0.lock().was_asked_for_pre_vote),
-            reaches_quorum,
+            has_working_quorum: context.is_majority(|voter| Some(*voter) != leader && is_working(voter)),
         };
+
         let limit = MIN_LIMIT.max(election_timeout);
         if let Some(withdrawn) = self.withdrawal.check(observed, limit, election_timeout) {
-            tracing::info!("this node cannot call the leader, and ignores it so that another can be elected");
+            tracing::info!(
+                "the leader does not respond or does not commit: ignoring it, so that another can be elected"
+            );
             self.stalls.0.lock().withdrawn = Some(withdrawn);
         }
     }

@@ -151,7 +151,7 @@ impl Inbound {
         hooks::delay(hooks::Stage::Receive).await;
         self.replication.stalls.called_by(from);
         if request.vote.is_some_and(|vote| self.replication.stalls.has_withdrawn_from((vote.term, from))) {
-            return Err(Status::unavailable("this node cannot call its leader, and awaits an election"));
+            return Err(Status::unavailable("this node ignores its leader, and awaits an election"));
         }
         self.hold_entries(&request).await?;
         if request.max_part > 0 {

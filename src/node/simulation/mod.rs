@@ -86,6 +86,7 @@ use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
 use swarm::Swarm;
 use tracing_subscriber::filter::Targets;
+use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
@@ -326,11 +327,14 @@ fn check_history(
     })
 }
 
-/// Prints the nodes' logs if `DANCU_LOG` is set to a log level.
+/// Prints the nodes' logs with the simulated time, if `DANCU_LOG` is set to a log level.
 fn print_logs_if_requested() {
     if let Ok(level) = std::env::var("DANCU_LOG") {
         let levels: Targets = level.parse().expect("DANCU_LOG is a level, or some as in openraft=debug,info");
-        let lines = tracing_subscriber::fmt::layer().with_ansi(false).with_writer(std::io::stderr);
+        let timer: fn(&mut Writer<'_>) -> std::fmt::Result =
+            |line| write!(line, "{:7.3}", turmoil::sim_elapsed().unwrap_or_default().as_secs_f64());
+        let lines =
+            tracing_subscriber::fmt::layer().with_timer(timer).with_ansi(false).with_writer(std::io::stderr);
         // Fails if an earlier run in this process has done it.
         drop(tracing_subscriber::registry().with(lines).with(levels).try_init());
     }

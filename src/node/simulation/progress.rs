@@ -5,13 +5,19 @@
 
 use std::time::Duration;
 
+use dancu_proto::registry::CreatePerson;
 use dancu_testkit::liveness::writes_resume;
+use dancu_testkit::people::citizen;
+use dancu_testkit::seeds;
 use dancu_testkit::simulated::Effect;
-use futures::future::select_ok;
-use tokio::time::sleep;
+use futures::future::{join_all, select_ok};
+use rand::{RngExt as _, SeedableRng as _};
+use rand_chacha::ChaCha8Rng;
+use tokio::time::{sleep, timeout};
 
 use super::cluster::Cluster;
 use super::script::{Script, client};
+use super::swarm::pick;
 
 /// The new faults outside the majority begin within this time.
 pub const LATEST_FAULT: Duration = Duration::from_secs(1);
@@ -23,13 +29,57 @@ const SETTLING: Duration = Duration::from_secs(1);
 /// limit, and for connections that time out only after 20 seconds.
 const LIMIT: Duration = Duration::from_secs(35);
 
-/// Waits until any node acknowledges a write. A node of the majority may be unable to reach a working leader
-/// outside it, and its clients then fail over.
+/// A link that carries heartbeats, but needs half a minute for a burst of writes.
+const CRAWL: Effect = Effect::Trickle(Duration::from_millis(500));
+
+/// Checks that writes resume once all new faults are in effect.
 pub async fn check(cluster: &Cluster) -> Result<(), String> {
     sleep(LATEST_FAULT + SETTLING).await;
+    write_anywhere(cluster, LIMIT).await
+}
+
+/// Waits until any node acknowledges a write. A node of the majority may be unable to reach a working leader
+/// outside it, and its clients then fail over.
+async fn write_anywhere(cluster: &Cluster, limit: Duration) -> Result<(), String> {
     let writing = (0..cluster.hosts().len())
-        .map(|host| Box::pin(async move { writes_resume(&[client(cluster, host)], LIMIT).await }));
+        .map(|host| Box::pin(async move { writes_resume(&[client(cluster, host)], limit).await }));
     select_ok(writing).await.map(drop).map_err(|why| format!("{why}{}", cluster.describe()))
+}
+
+/// The faults of the connections from the leader to a follower, and of those in the other direction.
+#[derive(Clone, Copy, Debug)]
+struct FollowerLinks {
+    from_leader: Option<Effect>,
+    to_leader: Option<Effect>,
+}
+
+/// Impairs the links between the leader and its two followers, and requires a write within `limit`. The first
+/// follower's links fail one write earlier, and a burst of writes follows the last fault.
+fn write_despite(followers: [FollowerLinks; 2], limit: Duration) -> Result<(), String> {
+    let mut script = Script::start(|_| ());
+    let voters = script.voters();
+    assert_eq!(voters.len(), 3);
+    let leader = &voters[..1];
+
+    let mut faults = Vec::new();
+    for (follower, links) in voters[1..].chunks(1).zip(followers) {
+        script.write(leader[0], 1);
+        faults.extend(links.from_leader.map(|effect| (leader, follower, effect)));
+        faults.extend(links.to_leader.map(|effect| (follower, leader, effect)));
+        script.impair(&faults);
+    }
+
+    let leader = leader[0];
+    let written = script.run(async move |cluster| {
+        let client = client(&cluster, leader);
+        let burst = (100..160).map(|number| {
+            let create = CreatePerson { person: Some(citizen(number)), accept_existing: true };
+            client.create(client.context(), create)
+        });
+        drop(timeout(SETTLING, join_all(burst)).await);
+        write_anywhere(&cluster, limit).await
+    });
+    written.map_err(|why| format!("{followers:?}: {why}"))
 }
 
 #[test]
@@ -67,14 +117,39 @@ fn leader_that_can_be_called_but_cannot_call_is_replaced() {
 #[test]
 #[ignore = "slow"]
 fn leader_that_nobody_can_call_is_replaced_although_it_reaches_only_one_follower() {
-    for effect in [Effect::Reset, Effect::ClogRequests] {
-        let mut script = Script::start(|_| ());
-        let [leader, reached, other] = script.voters()[..] else { panic!("the script is for three voters") };
-        script.impair(&[(&[reached, other], &[leader], effect), (&[leader], &[other], effect)]);
-
-        let limit = Duration::from_secs(7);
-        script.run(async move |cluster| writes_resume(&[client(&cluster, other)], limit).await).unwrap();
+    for effect in [Some(Effect::Reset), Some(Effect::ClogRequests)] {
+        let unreached = FollowerLinks { from_leader: effect, to_leader: effect };
+        let reached = FollowerLinks { from_leader: None, to_leader: effect };
+        write_despite([unreached, reached], Duration::from_secs(6)).unwrap();
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn leader_whose_only_working_link_crawls_is_replaced() {
+    // With clogged responses, the first follower still gets heartbeats and asks for no votes. After a reset, it
+    // knows that it lacks a committed entry, and cannot lead.
+    let cases = [(Effect::ClogResponses, None), (Effect::Reset, None), (Effect::Reset, Some(Effect::Reset))];
+    for (effect, to_leader) in cases {
+        let lost = FollowerLinks { from_leader: Some(effect), to_leader: None };
+        let slow = FollowerLinks { from_leader: Some(CRAWL), to_leader };
+        write_despite([lost, slow], Duration::from_secs(10)).unwrap();
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn writes_resume_after_any_faults_of_the_links_of_the_leader() {
+    seeds::search(seeds::seeds(4), |seed| {
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        let mut draw = || {
+            let trickle = Effect::Trickle(Duration::from_millis(random.random_range(20..2000)));
+            let effects = [Effect::Reset, Effect::ClogRequests, Effect::ClogResponses, trickle, CRAWL];
+            let effect = pick(&mut random, effects);
+            random.random_ratio(3, 4).then_some(effect)
+        };
+        write_despite([(); 2].map(|()| FollowerLinks { from_leader: draw(), to_leader: draw() }), LIMIT)
+    });
 }
 
 #[test]
