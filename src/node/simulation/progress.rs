@@ -117,10 +117,13 @@ fn leader_that_can_be_called_but_cannot_call_is_replaced() {
 #[test]
 #[ignore = "slow"]
 fn leader_that_nobody_can_call_is_replaced_although_it_reaches_only_one_follower() {
-    for effect in [Some(Effect::Reset), Some(Effect::ClogRequests)] {
-        let unreached = FollowerLinks { from_leader: effect, to_leader: effect };
-        let reached = FollowerLinks { from_leader: None, to_leader: effect };
-        write_despite([unreached, reached], Duration::from_secs(6)).unwrap();
+    for effect in [Effect::Reset, Effect::ClogRequests] {
+        let mut script = Script::start(|_| ());
+        let [leader, reached, other] = script.voters()[..] else { panic!("the script is for three voters") };
+        script.impair(&[(&[reached, other], &[leader], effect), (&[leader], &[other], effect)]);
+
+        let limit = Duration::from_secs(7);
+        script.run(async move |cluster| writes_resume(&[client(&cluster, other)], limit).await).unwrap();
     }
 }
 
