@@ -13,6 +13,8 @@
 //!
 //! This crate must not depend on any other part of dancu.
 
+#![expect(clippy::print_stdout, reason = "a build script prints instructions for Cargo")]
+
 mod parse;
 
 use std::path::{Path, PathBuf};

@@ -1,6 +1,8 @@
 //! Computes the digest of a crate's own source files in its build script. `dancu-store` combines the digests of all crates that can
 //! affect the result of a write. No build script may read another crate's files, because a packaged crate has no siblings.
 
+#![expect(clippy::print_stdout, reason = "a build script prints instructions for Cargo")]
+
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::{fs, io};

@@ -26,7 +26,7 @@
 //!
 //! Exit codes: 0 if all guarantees held, 1 if one was violated, 2 for an invalid command line, and 3 if the run was inconclusive.
 
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, clippy::print_stdout, clippy::print_stderr)]
 
 mod backup;
 mod command;

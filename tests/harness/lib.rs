@@ -16,7 +16,7 @@
 //! Tests never sleep for a fixed time; [`eventually`] waits for a condition, with a deadline. A failing test prints the tail of
 //! every node's log. Dropping a `Cluster` kills its processes.
 
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, clippy::print_stdout, clippy::print_stderr)]
 
 pub mod api;
 pub mod browser;

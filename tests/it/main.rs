@@ -1,6 +1,6 @@
 //! The integration tests, in one binary, so that the library is linked only once.
 
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, clippy::print_stdout, clippy::print_stderr)]
 
 mod bench;
 mod check_list;

@@ -17,7 +17,7 @@
 //! | `s3` | An in-process S3 server |
 //! | `liveness` | Checks that writes resume during a fault, and that the cluster status reports the fault |
 
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, clippy::print_stdout, clippy::print_stderr)]
 
 pub mod check;
 pub mod events;

@@ -25,7 +25,7 @@
 //! All systems use the same disk, the same number of keys, 600-byte values, and their default durability. Exit code 0 means that
 //! the measurements succeeded, not that the goals were met.
 
-#![allow(clippy::unwrap_used)]
+#![allow(clippy::unwrap_used, clippy::print_stdout, clippy::print_stderr)]
 
 mod agencies;
 mod background;

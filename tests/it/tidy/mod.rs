@@ -3,7 +3,7 @@
 //! | File | What it checks |
 //! |---|---|
 //! | imports.rs | Modules of `dancu-consensus`, `dancu-node` and `dancu-store` import only the modules and crates (such as rocksdb) that they are allowed to use. Unsafe code stays in one file. |
-//! | sizes.rs | Files and functions do not exceed their maximum length. |
+//! | sizes.rs | Files do not exceed their maximum length. |
 //! | words.rs | Every file has module docs, no file contains a forbidden word, and property tests are seeded. |
 //! | proto.rs | Every declaration in a .proto file has a comment. |
 //! | samples.rs | The sample configurations in cluster/ match those that the code generates. |
@@ -67,9 +67,8 @@ fn every_file_has_module_docs() {
 }
 
 #[test]
-fn files_and_functions_are_short() {
+fn files_are_short() {
     check_rust(&["src", "tests", "build.rs", "proto"], sizes::files);
-    check_rust(&["src", "tests", "build.rs", "proto"], sizes::functions);
 }
 
 #[test]
@@ -80,16 +79,6 @@ fn nothing_unfinished_is_left_in() {
 #[test]
 fn property_tests_are_seeded() {
     check_rust(&["src", "tests"], words::unseeded);
-}
-
-#[test]
-fn only_tests_unwrap() {
-    check_rust(&["src"], words::unwraps);
-}
-
-#[test]
-fn nothing_panics_on_a_closed_pipe() {
-    check_rust(&["src"], words::prints);
 }
 
 #[test]

@@ -2,9 +2,6 @@
 
 use super::source::Source;
 
-/// Unfinished code, including disabled tests.
-const UNFINISHED: [&str; 4] = ["todo!(", "unimplemented!(", "dbg!(", "#[ignore"];
-
 /// Puts a test into the slow tier, which CI runs too.
 const SLOW: &str = r#"#[ignore = "slow"]"#;
 /// Leaves an integration test to `scripts/test --release`.
@@ -23,14 +20,14 @@ pub fn module_docs(source: &Source) -> Vec<String> {
     (!told).then(complaint).into_iter().collect()
 }
 
-/// Reports unfinished work.
+/// Reports disabled tests, and notes about unfinished work. Clippy finds unfinished code.
 pub fn unfinished(source: &Source) -> Vec<String> {
     let mut text = source.text.replace(SLOW, "");
     if source.path.starts_with("tests/it/") {
         text = text.replace(OPTIMIZED, "");
     }
     let code = Source::new(&source.path, &text).code;
-    let mut complaints = occurrences(source, &code, &UNFINISHED, "finish it or leave it out");
+    let mut complaints = occurrences(source, &code, &["#[ignore"], "finish it or leave it out");
     complaints.extend(occurrences(
         source,
         &source.text,
@@ -38,25 +35,6 @@ pub fn unfinished(source: &Source) -> Vec<String> {
         "do it, or write down that it is absent and why",
     ));
     complaints
-}
-
-/// Finds panics that lack an explanation of why they cannot happen.
-pub fn unwraps(source: &Source) -> Vec<String> {
-    let what = "say with expect(\"...\") why it holds, or return the error";
-    occurrences(source, source.code_outside_tests(), &[".unwrap()", ".unwrap_err()"], what)
-}
-
-/// Finds the printing macros, which panic if the reader has closed the pipe. Libraries log with tracing, and commands print with
-/// `dancu_ui::output` and `dancu_ui::errln`.
-pub fn prints(source: &Source) -> Vec<String> {
-    // Build scripts, and the crates that they call, print instructions for Cargo.
-    if matches!(source.top(), "build" | "catalog" | "sources") || source.module() == "build" {
-        return Vec::new();
-    }
-    let words = ["println!(", "print!(", "eprintln!(", "eprint!("];
-    let advice =
-        "it panics on a closed pipe; use tracing in a library, and output::line or errln! in a command";
-    occurrences(source, source.code_outside_tests(), &words, advice)
 }
 
 /// Finds paths that exist on one machine only.
@@ -67,14 +45,11 @@ pub fn machine_paths(source: &Source) -> Vec<String> {
 fn occurrences(source: &Source, text: &str, words: &[&str], advice: &str) -> Vec<String> {
     let mut complaints = Vec::new();
     for (number, line) in text.lines().enumerate() {
-        // `my_todo!(` is not `todo!(`, and `src/root/` is not a path from the root. A method name needs no word
-        // boundary before it.
-        let begins = |place: usize, word: &str| {
-            word.starts_with('.')
-                || !line[..place].ends_with(|c: char| c.is_alphanumeric() || "_.".contains(c))
-        };
+        // `src/root/` is not a path from the root.
+        let begins =
+            |place: usize| !line[..place].ends_with(|c: char| c.is_alphanumeric() || "_.".contains(c));
         for word in words {
-            if line.match_indices(word).any(|(place, _)| begins(place, word)) {
+            if line.match_indices(word).any(|(place, _)| begins(place)) {
                 complaints.push(format!("{}:{}: {word}: {advice}", source.path, number + 1));
             }
         }
@@ -104,27 +79,10 @@ fn file_without_docs_is_found() {
 
 #[test]
 fn unfinished_work_is_found() {
-    let text = "fn a() { todo!() }\nfn b() { dbg!(1); } // todo!()\nfn c() { my_todo!(\"todo!()\") }";
-    let advice = "finish it or leave it out";
-    let expected = [format!("src/a.rs:1: todo!(: {advice}"), format!("src/a.rs:2: dbg!(: {advice}")];
-    assert_eq!(unfinished(&Source::new("src/a.rs", text)), expected);
     assert_eq!(unfinished(&Source::new("src/a.rs", &format!("// {}: later\n#[ignore]", NOTES[0]))).len(), 2);
     assert_eq!(unfinished(&Source::new("src/a.rs", SLOW)).len(), 0);
     assert_eq!(unfinished(&Source::new("src/a.rs", OPTIMIZED)).len(), 1);
     assert_eq!(unfinished(&Source::new("src/a.rs", &SLOW.replace("slow", "flaky"))).len(), 1);
-}
-
-#[test]
-fn unwrap_outside_tests_is_found() {
-    assert_eq!(unwraps(&Source::new("src/a.rs", "let a = b.unwrap();\nlet c = d.unwrap_or(1);")).len(), 1);
-    assert_eq!(unwraps(&Source::new("src/a.rs", "#[cfg(test)]\nmod tests {\n b.unwrap() }")).len(), 0);
-}
-
-#[test]
-fn printing_macro_is_found() {
-    assert_eq!(prints(&Source::new("src/raft/a.rs", "println!(\"x\"); eprintln!(\"y\");")).len(), 2);
-    assert_eq!(prints(&Source::new("src/cli/a.rs", "eprint!(\"x\"); errln!(\"y\");")).len(), 1);
-    assert_eq!(prints(&Source::new("src/cli/build.rs", "println!(\"x\");")).len(), 0);
 }
 
 #[test]
