@@ -54,22 +54,42 @@ impl<E> Set<E> {
         Self(set, PhantomData)
     }
 
-    /// The union of two sets.
+    /// The values that are in either set.
     #[must_use]
-    pub fn and(self, others: Self) -> Self {
+    pub fn union(self, others: Self) -> Self {
         Self(self.0 | others.0, PhantomData)
     }
 
-    /// The intersection of two sets.
+    /// The values that are in both sets.
     #[must_use]
-    pub fn only(self, others: Self) -> Self {
+    pub fn intersection(self, others: Self) -> Self {
         Self(self.0 & others.0, PhantomData)
     }
 
     /// Whether the set contains the value with this number. Numbers unknown to this build are only in [`Set::ALL`].
-    pub fn contain(self, number: impl Into<i64>) -> bool {
+    pub fn contains_number(self, number: impl Into<i64>) -> bool {
         let number = number.into();
         self.0 == u64::MAX || ((0..64).contains(&number) && self.0 >> number & 1 == 1)
+    }
+
+    /// The released name of [`Set::union`].
+    #[must_use]
+    #[deprecated = "use `union`"]
+    pub fn and(self, others: Self) -> Self {
+        self.union(others)
+    }
+
+    /// The released name of [`Set::intersection`].
+    #[must_use]
+    #[deprecated = "use `intersection`"]
+    pub fn only(self, others: Self) -> Self {
+        self.intersection(others)
+    }
+
+    /// The released name of [`Set::contains_number`].
+    #[deprecated = "use `contains_number`"]
+    pub fn contain(self, number: impl Into<i64>) -> bool {
+        self.contains_number(number)
     }
 
     /// The set as a bit mask, with one bit for each value.
@@ -95,7 +115,7 @@ impl<E: Into<i32>> Set<E> {
 
     /// Whether the set contains a value.
     pub fn has(self, value: E) -> bool {
-        self.contain(value.into())
+        self.contains_number(value.into())
     }
 }
 
@@ -133,8 +153,8 @@ mod tests {
     #[test]
     fn set_contains_only_added_fields() {
         let set = Fields::IDENTITY.with(PersonField::Gender);
-        let contained: Vec<u32> = (0..100).filter(|&number| set.contain(number)).collect();
+        let contained: Vec<u32> = (0..100).filter(|&number| set.contains_number(number)).collect();
         assert_eq!(contained, [1, 2, 5, 6, 8, 33, 34, 36]);
-        assert!((0..100).all(|number| Fields::ALL.contain(number)));
+        assert!((0..100).all(|number| Fields::ALL.contains_number(number)));
     }
 }

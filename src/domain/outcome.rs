@@ -84,7 +84,8 @@ impl Caveats {
         under_review: Fields,
         relied_on: Fields,
     ) -> Self {
-        let is_disputed = under_review.only(relied_on.with(PersonField::PhysicalStatus)) != Fields::NONE;
+        let is_disputed =
+            under_review.intersection(relied_on.with(PersonField::PhysicalStatus)) != Fields::NONE;
         self.with(Caveat::IdCancelled, is_id_cancelled)
             .with(Caveat::NotLiving, !matches!(standing, Standing::Alive | Standing::Unspecified))
             .with(Caveat::UnderReview, is_disputed && standing != Standing::Unspecified)
@@ -108,7 +109,7 @@ impl Caveats {
 
     /// The caveats in the order of their numbers.
     pub fn list(self) -> Vec<i32> {
-        Caveat::NUMBERS.iter().copied().filter(|number| self.0.contain(*number)).collect()
+        Caveat::NUMBERS.iter().copied().filter(|number| self.0.contains_number(*number)).collect()
     }
 
     /// The fields `outcome` and `caveats` of a response.

@@ -137,7 +137,7 @@ impl Scope {
     pub(super) fn is_outdated_by(&self, resend: Resend, fields: &[PersonField]) -> bool {
         let held =
             if self.licence.is_of_provinces() { self.looks_at() } else { fields.iter().copied().collect() };
-        resend.fields.only(held) != Fields::NONE
+        resend.fields.intersection(held) != Fields::NONE
     }
 
     /// Those of these fields in which the agency sees a difference.

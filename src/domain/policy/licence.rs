@@ -105,7 +105,7 @@ impl Licence {
 
     /// Approval is required by every policy of the agency, or an officer could avoid it by stating another purpose.
     fn require_approvals(&mut self, policy: &Compiled) {
-        self.approvals = self.approvals.and(policy.policy.require_approval().collect());
+        self.approvals = self.approvals.union(policy.policy.require_approval().collect());
     }
 
     /// Returns the end of a rejection message, which explains why an action is denied. `does` reports whether a policy
@@ -126,7 +126,7 @@ impl Licence {
 
     /// Adds the permissions of a policy.
     pub(super) fn add(&mut self, policy: &Compiled) {
-        self.permits = self.permits.and(&policy.permits);
+        self.permits = self.permits.union(&policy.permits);
         self.withheld_days = self.withheld_days.max(policy.policy.withheld_days);
         self.requires_living |= policy.policy.require_living;
         self.require_approvals(policy);
@@ -142,9 +142,9 @@ impl Licence {
     /// reveals nothing about the person.
     pub(super) fn limit_to(&mut self, consent: ConsentRecord) {
         let consented: Fields = consent.fields().collect();
-        self.permits.read = self.permits.read.only(consented);
+        self.permits.read = self.permits.read.intersection(consented);
         self.permits.write = Fields::NONE;
-        self.permits.operations = self.permits.operations.only(Set::NONE.with(Operation::Token));
+        self.permits.operations = self.permits.operations.intersection(Set::NONE.with(Operation::Token));
         for (number, strength) in (0..).zip(&mut self.permits.verify) {
             let held = Attribute::try_from(number).map(matching::held_in).unwrap_or_default();
             if held.is_empty() || !held.iter().all(|field| consented.has(*field)) {

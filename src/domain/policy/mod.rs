@@ -211,15 +211,15 @@ impl Permissions {
     }
 
     /// The union of two sets of permissions.
-    fn and(mut self, others: &Self) -> Self {
+    fn union(mut self, others: &Self) -> Self {
         for (mine, more) in self.verify.iter_mut().zip(others.verify) {
             *mine = (*mine).max(more);
         }
         Self {
-            read: self.read.and(others.read),
-            write: self.write.and(others.write),
-            operations: self.operations.and(others.operations),
-            papers: self.papers.and(others.papers),
+            read: self.read.union(others.read),
+            write: self.write.union(others.write),
+            operations: self.operations.union(others.operations),
+            papers: self.papers.union(others.papers),
             ..self
         }
     }

@@ -62,12 +62,12 @@ impl Papers {
     }
 
     /// The union, computed separately for each kind of access.
-    pub fn and(self, others: Self) -> Self {
+    pub fn union(self, others: Self) -> Self {
         Self {
-            read: self.read.and(others.read),
-            check: self.check.and(others.check),
-            change: self.change.and(others.change),
-            name: self.name.and(others.name),
+            read: self.read.union(others.read),
+            check: self.check.union(others.check),
+            change: self.change.union(others.change),
+            name: self.name.union(others.name),
         }
     }
 }
@@ -76,7 +76,9 @@ impl Licence {
     /// Removes the documents and uids that the caller may not see from a record.
     #[must_use]
     pub fn visible(&self, mut person: Person) -> Person {
-        person.credentials.retain(|paper: &Credential| self.permits.papers.read.contain(paper.r#type));
+        person
+            .credentials
+            .retain(|paper: &Credential| self.permits.papers.read.contains_number(paper.r#type));
         let relatives = person.relations.iter_mut().map(|relative| &mut relative.person_uid);
         for number in relatives.chain([&mut person.uid, &mut person.record_revision]) {
             *number = self.known(*number);
@@ -87,7 +89,7 @@ impl Licence {
     /// Whether the documents that the caller may see differ between two versions of a record.
     pub fn shows_change(&self, before: &Person, after: &Person) -> bool {
         let [before, after] = [before, after].map(|person| {
-            person.credentials.iter().filter(|paper| self.permits.papers.read.contain(paper.r#type))
+            person.credentials.iter().filter(|paper| self.permits.papers.read.contains_number(paper.r#type))
         });
         !before.eq(after)
     }
@@ -141,11 +143,11 @@ impl Licence {
     }
 
     fn covers_paper(&self, kinds: fn(&Papers) -> Kinds, kind: i32, at: &str) -> Result<(), Rejection> {
-        if kinds(&self.permits.papers).contain(kind) {
+        if kinds(&self.permits.papers).contains_number(kind) {
             return Ok(());
         }
         let name = name(CredentialType::try_from(kind).unwrap_or_default());
-        let unless = self.unless(|permits| kinds(&permits.papers).contain(kind));
+        let unless = self.unless(|permits| kinds(&permits.papers).contains_number(kind));
         let detail = api::DeniedCredentialType { credential_type: name, cause: unless };
         Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
     }
@@ -182,6 +184,6 @@ mod tests {
         assert_eq!(mask(reader(false, &[])), released);
         assert_eq!(mask(reader(true, &[])), u64::MAX);
         assert_eq!(mask(reader(true, &[Vaccination])), 1 << 12);
-        assert_ne!(mask(reader(false, &[]).and(reader(true, &[MedicalTest]))), released);
+        assert_ne!(mask(reader(false, &[]).union(reader(true, &[MedicalTest]))), released);
     }
 }

@@ -201,7 +201,7 @@ impl LicensedView {
 
     /// The view reduced to these fields, and those that determine the standing: see [`StateView::of_fields`].
     pub fn of_fields(self, fields: Fields) -> Self {
-        let fields = self.licence.looks_at(fields.and(Fields::IDENTITY).with(PersonField::PhysicalStatus));
+        let fields = self.licence.looks_at(fields.union(Fields::IDENTITY).with(PersonField::PhysicalStatus));
         Self { state: self.state.of_fields(fields), ..self }
     }
 

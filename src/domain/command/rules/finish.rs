@@ -98,7 +98,7 @@ fn add_source(draft: &mut Draft, source: &Provenance) {
             sources.remove(0);
         }
         sources.push(source.clone());
-        draft.changed = draft.changed.and(Fields::of_numbers(&[PROVENANCE_NUMBER]));
+        draft.changed = draft.changed.union(Fields::of_numbers(&[PROVENANCE_NUMBER]));
     }
 }
 

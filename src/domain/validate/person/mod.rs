@@ -77,7 +77,7 @@ pub(crate) fn person_after(changed: Fields, person: &Person, prefix: &str, level
     ) {
         address::residences(p, prefix)?;
     }
-    if changed!(PermanentResidence) || changed.contain(RESIDENCE_SINCE_NUMBER) {
+    if changed!(PermanentResidence) || changed.contains_number(RESIDENCE_SINCE_NUMBER) {
         address::residence_since(p, prefix, level)?;
     }
     if changed!(Relations, MaritalStatus, ResidenceFileNo, HouseholdRole, PhysicalStatus) {
@@ -86,7 +86,7 @@ pub(crate) fn person_after(changed: Fields, person: &Person, prefix: &str, level
     if changed!(Ethnicity, EthnicityName, Religion, BloodType, PhoneNumbers, EmailAddresses, Extensions) {
         traits::traits(p, prefix)?;
     }
-    if changed!(Credentials, EidAccount) || changed.contain(PROVENANCE_NUMBER) {
+    if changed!(Credentials, EidAccount) || changed.contains_number(PROVENANCE_NUMBER) {
         papers::papers(p, prefix, level)?;
     }
     super::protection::all(&p.protections, || at(prefix, "protections"))?;

@@ -101,7 +101,7 @@ impl Records {
     }
 
     pub fn of_fields(self, fields: Fields) -> Self {
-        Self { state: self.state.of_fields(fields.and(Fields::IDENTITY)), ..self }
+        Self { state: self.state.of_fields(fields.union(Fields::IDENTITY)), ..self }
     }
 
     pub fn accepting_summaries(self) -> Self {

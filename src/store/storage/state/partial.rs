@@ -80,7 +80,7 @@ impl Message for Partial<Person> {
         buf: &mut impl Buf,
         ctx: DecodeContext,
     ) -> Result<(), DecodeError> {
-        if self.fields.contain(fields::of_number(tag)) {
+        if self.fields.contains_number(fields::of_number(tag)) {
             self.of.merge_field(tag, wire_type, buf, ctx)
         } else {
             skip_field(wire_type, tag, buf, ctx)

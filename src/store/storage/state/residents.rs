@@ -71,7 +71,7 @@ pub(super) fn build(tables: &mut Tables<'_>) -> Result<bool, StorageError> {
     }
     let needed =
         [PersonField::PermanentResidence, PersonField::TemporaryResidences, PersonField::PhysicalStatus];
-    let (fields, from) = (Fields::from_iter(needed).and(Fields::IDENTITY), id_key(progress.next_uid));
+    let (fields, from) = (Fields::from_iter(needed).union(Fields::IDENTITY), id_key(progress.next_uid));
     let people = reads::waiting(|| {
         let mut options = ReadOptions::default();
         options.fill_cache(false);

@@ -46,7 +46,7 @@ fn kept() -> Fields {
 
 /// Whether a summary has all of these fields.
 pub(super) fn has(fields: Fields) -> bool {
-    fields.only(kept()) == fields
+    fields.intersection(kept()) == fields
 }
 
 /// An encoded field.
@@ -124,7 +124,9 @@ pub(super) fn of(row: &[u8]) -> Option<Vec<u8>> {
                     }
                 }
                 TEMPORARY => field.copy_without(&[STAY_ADDRESS, ADDRESS_DETAIL], &mut out)?,
-                number if kept.contain(fields::of_number(number)) => field.copy_without(&[], &mut out)?,
+                number if kept.contains_number(fields::of_number(number)) => {
+                    field.copy_without(&[], &mut out)?;
+                }
                 _ => {}
             }
             Some(())
@@ -152,7 +154,7 @@ pub(super) fn decode(uid: u64, summary: &[u8], fields: Fields) -> Option<Box<Per
             _ => {}
         }
         match number {
-            _ if !fields.contain(fields::of_number(number)) => {}
+            _ if !fields.contains_number(fields::of_number(number)) => {}
             NATIONALITIES if wire_type == WireType::Varint => {
                 row.level = decode_varint(&mut value).ok()? as u32;
             }
