@@ -14,8 +14,8 @@ use std::process::ExitCode;
 use dancu_runtime::config::NodeConfig;
 use dancu_runtime::machine::now_ms;
 use dancu_store::backup::{
-    Archive, BackupError, Complaint, DrillResult, Expected, Overview, Place, PrivateKey, Progress, Range,
-    Source, TrailReport,
+    Archive, BackupError, Complaint, DrillResult, Overview, Place, PrivateKey, Progress, Range, Source,
+    TrailReport,
 };
 use dancu_store::storage::error::StorageError;
 use dancu_ui::Failure;
@@ -391,19 +391,25 @@ async fn drill(
             "the node runs a release that is too old for the comparison: upgrade it first".to_owned(),
         ));
     }
-    let expected = Expected { index: digest.index, sha256: digest.sha256, chain_hash: digest.chain_hash };
+
     let folder = tempfile::tempdir_in(scratch)
         .map_err(|error| file_failure("create a directory in", scratch, &error))?;
     let bar = restore_bar();
     let show = |progress| show_progress(&bar, progress);
-    let drilled = dancu_store::backup::drill(source, folder.path(), &expected, show).await;
+    let drilled = dancu_store::backup::drill_against(source, folder.path(), &digest, show).await;
     bar.finish_and_clear();
     let result = drilled.map_err(failure)?;
+
     let text = || {
         let trail = result.audit_trail.as_ref().map(trail::drilled_text);
         [drill_text(&result)].into_iter().chain(trail).collect::<Vec<_>>().join("\n")
     };
     output.result(|| drill_json(&result), text)?;
+    if digest.state_sha256.is_empty() {
+        dancu_ui::errln!(
+            "Policies, consents and register books were not compared, because the node runs an earlier release."
+        );
+    }
     Ok(yes_or_no(result.passed))
 }
 

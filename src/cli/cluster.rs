@@ -26,7 +26,7 @@ use dancu_ui::cluster::problems::{self, Problem};
 use dancu_ui::cluster::status::{described, nodes_json};
 
 use self::members::{at, explain_wrong_address, read_status, resolve_node_id};
-use dancu_proto::cluster::{Member, NodeRole, NodeStatus, RemoveNodeRequest, StatusResponse};
+use dancu_proto::cluster::{DigestResponse, Member, NodeRole, NodeStatus, RemoveNodeRequest, StatusResponse};
 use dancu_ui::Failure;
 use dancu_ui::cluster::upgrade::Upgrade;
 use dancu_ui::connect::Connect;
@@ -181,7 +181,7 @@ pub enum Command {
         /// Name or id of the node [default: the one at the endpoint]
         node: Option<String>,
     },
-    /// Compute a hash of all data of a node; it is the same on every node at the same revision
+    /// Compute hashes of a node's data, to compare it with another node's
     Digest {
         #[command(flatten)]
         connect: Connect,
@@ -251,12 +251,29 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         }
         Command::Digest { connect, node, at_least } => {
             let digest = at(&connect, node).await?.digest(at_least).await?;
-            output.result(
-                || json!({ "revision": digest.revision, "persons": digest.persons, "sha256": digest.sha256 }),
-                || format!("{}  revision {}, {} people", digest.sha256, digest.revision, digest.persons),
-            )
+            output.result(|| digest_json(&digest), || digest_text(&digest))
         }
     }
+}
+
+fn digest_json(digest: &DigestResponse) -> Value {
+    json!({
+        "revision": digest.revision,
+        "persons": digest.persons,
+        "sha256": digest.sha256,
+        "index": digest.index,
+        "state_sha256": Some(&digest.state_sha256).filter(|hash| !hash.is_empty()),
+    })
+}
+
+fn digest_text(digest: &DigestResponse) -> String {
+    let records = format!("{}  revision {}, {} people", digest.sha256, digest.revision, digest.persons);
+    if digest.state_sha256.is_empty() {
+        return format!(
+            "{records}\nThis hash covers only the records, because the node runs an earlier release."
+        );
+    }
+    format!("{records}\n{}  log entry {}, all data", digest.state_sha256, digest.index)
 }
 
 async fn init(connect: &Connect, peers: Vec<String>, output: &Output) -> Result<ExitCode, Failure> {

@@ -264,7 +264,7 @@ fn message(panic: &(dyn Any + Send)) -> String {
     text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("a panic").to_owned()
 }
 
-/// Checks that all nodes converge to the same state: the same revision, digest of all records and hash chain.
+/// Checks that all nodes converge to the same state: the same revision, digest of all rows and hash chain.
 async fn check_convergence(cluster: &Cluster) -> Result<(), String> {
     let deadline = Instant::now() + TIMEOUT;
     loop {
@@ -272,7 +272,7 @@ async fn check_convergence(cluster: &Cluster) -> Result<(), String> {
         for node in 0..cluster.fleet.nodes.len() {
             let digest = cluster.only(node).digest(0).await.map_err(|error| error.to_string())?;
             let chain = cluster.status(node).await.chain_hash;
-            found.push((digest.revision, digest.sha256, chain));
+            found.push((digest.revision, digest.state_sha256, chain));
         }
         if found.iter().all(|one| *one == found[0]) {
             return Ok(());

@@ -12,6 +12,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use dancu_proto::cluster::DigestResponse;
 use dancu_runtime::machine::now_ms;
 use dancu_sha256::{hex, unhex};
 use serde::{Deserialize, Serialize};
@@ -32,12 +33,12 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long to wait for the archive to reach that entry, and how far its audit trail may lag behind its log.
 const TIMEOUT: Duration = Duration::from_mins(5);
 
-/// The state of the running cluster, which the restored state must match.
+/// The part of a cluster's digest that the deprecated [`drill`] compares.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Expected {
     /// The index of the last log entry in the state.
     pub index: u64,
-    /// SHA-256 of all rows, in hexadecimal: see [`Digest::sha256`].
+    /// SHA-256 of the records, in hexadecimal: see [`Digest::sha256`].
     pub sha256: String,
     /// The chain hash, in hexadecimal.
     pub chain_hash: String,
@@ -75,16 +76,29 @@ struct Signed {
     key: String,
 }
 
-/// Restores the backup up to the expected entry into an empty directory, compares the state, and stores the result in the
-/// archive.
-///
-/// # Errors
-/// `Input` if the archive does not reach the entry in time, and `Store` if the result cannot be written. A problem with the
-/// backup itself is reported in the result, not as an error.
+/// Like [`drill_against`], but compares only the records and the chain hash.
+#[deprecated = "use `drill_against`, which compares every stored row"]
 pub async fn drill(
     source: &Source,
     folder: &Path,
     expected: &Expected,
+    progress: impl FnMut(Progress),
+) -> Result<DrillResult, BackupError> {
+    let Expected { index, sha256, chain_hash } = expected.clone();
+    let expected = DigestResponse { index, sha256, chain_hash, ..DigestResponse::default() };
+    drill_against(source, folder, &expected, progress).await
+}
+
+/// Restores the backup into an empty directory, up to the log entry of a running node's digest. Compares the state with that
+/// digest, and stores the result in the archive.
+///
+/// # Errors
+/// `Input` if the archive does not reach the entry in time, and `Store` if the result cannot be written. A problem with the
+/// backup itself is reported in the result, not as an error.
+pub async fn drill_against(
+    source: &Source,
+    folder: &Path,
+    expected: &DigestResponse,
     progress: impl FnMut(Progress),
 ) -> Result<DrillResult, BackupError> {
     let archived_ms = wait_for(source.archive(), expected.index).await?;
@@ -160,7 +174,7 @@ fn trail_faults(trail: &TrailReport, archived_ms: u64) -> String {
 
 /// Describes why the drill failed; empty if it passed. A damaged object fails the drill even if other objects made up for it,
 /// because the next damaged object may have no substitute.
-fn faults(source: &Source, expected: &Expected, found: &Digest) -> String {
+fn faults(source: &Source, expected: &DigestResponse, found: &Digest) -> String {
     let (differs, left_out) = (difference(expected, found), source.left_out());
     if differs.is_empty() && left_out.is_empty() && !source.unreadable().is_empty() {
         return format!(
@@ -178,10 +192,12 @@ fn faults(source: &Source, expected: &Expected, found: &Digest) -> String {
 }
 
 /// Describes how the restored state differs from the expected one; empty if they match.
-fn difference(expected: &Expected, found: &Digest) -> String {
+fn difference(expected: &DigestResponse, found: &Digest) -> String {
     let is_equal = found.index == Some(expected.index)
         && hex(&found.sha256) == expected.sha256
-        && hex(&found.chain_hash) == expected.chain_hash;
+        && hex(&found.chain_hash) == expected.chain_hash
+        // A node of release 0.6.0 or earlier does not compute it.
+        && (expected.state_sha256.is_empty() || hex(&found.state_sha256) == expected.state_sha256);
     if is_equal {
         return String::new();
     }

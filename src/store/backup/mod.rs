@@ -90,7 +90,9 @@ pub use archiver::Archiver as Keeper;
 pub use archiver::{Archiver, Confirmed, Owner};
 pub use catalog::{Catalog, Point, Range, Target};
 pub use condition::Complaint;
-pub use drill::{DrillResult, Expected, drill};
+#[expect(deprecated, reason = "a released path")]
+pub use drill::drill;
+pub use drill::{DrillResult, Expected, drill_against};
 pub use error::BackupError;
 pub use keys::{PrivateKey, PublicKey};
 #[doc(hidden)]

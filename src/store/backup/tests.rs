@@ -12,12 +12,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use dancu_proto::cluster::DigestResponse;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{CreatePerson, PersonKey, RequestContext, UpdatePerson, Write};
 use dancu_proto::store::command::Op;
 use dancu_proto::store::entry::Payload;
 use dancu_proto::store::{Applied, Batch, Blank, Command, Entry, Lineage, LogId};
+use dancu_sha256::hex;
 use dancu_testkit::fixtures::plain_person;
 use dancu_testkit::s3 as store;
 use dancu_testkit::seeds::seed;
@@ -30,6 +32,7 @@ use tempfile::TempDir;
 use super::*;
 use crate::storage::log::{LogEntry, LogOptions, LogStore};
 use crate::storage::sealing::{Keyring, Masters};
+use crate::storage::state::tests::digest::StoredRow;
 use crate::storage::state::{Digest, StateOptions, StateStore};
 use crate::testing::failpoint::{Failpoint, ends_before};
 
@@ -143,6 +146,18 @@ fn fingerprint(state: &StateStore) -> (Digest, Vec<u8>) {
     (state.digest().unwrap(), state.applied().chain_hash.to_vec())
 }
 
+/// The digest as a node reports it.
+fn response(digest: &Digest) -> DigestResponse {
+    DigestResponse {
+        revision: digest.revision,
+        persons: digest.persons,
+        sha256: hex(&digest.sha256),
+        index: digest.index.unwrap(),
+        chain_hash: hex(&digest.chain_hash),
+        state_sha256: hex(&digest.state_sha256),
+    }
+}
+
 /// Archives 200 entries with three base backups, and returns the state after each entry.
 async fn archived(seed: u64, place: &Place, key: &PublicKey) -> (TempDir, Vec<(Point, (Digest, Vec<u8>))>) {
     let folder = tempfile::tempdir().unwrap();
@@ -232,14 +247,13 @@ async fn drill_detects_whether_the_backup_matches_the_cluster() {
     let (place, key) = (in_memory(), key());
     let (_folder, states) = archived(13, &place, &key.public()).await;
     let source = Source::find(&place, key, None).await.unwrap();
-    let (point, (digest, chain_hash)) = &states[170];
-    let (hex, mut folders) = (dancu_sha256::hex, Vec::new());
-    let mut expected =
-        Expected { index: point.index, sha256: hex(&digest.sha256), chain_hash: hex(chain_hash) };
+    let (point, (digest, _)) = &states[170];
+    let mut folders = Vec::new();
+    let mut expected = response(digest);
     assert_eq!(source.archive().last_drill().await.unwrap(), None);
     for passed in [true, false] {
         let folder = tempfile::tempdir().unwrap();
-        let result = drill(&source, folder.path(), &expected, |_| ()).await.unwrap();
+        let result = drill_against(&source, folder.path(), &expected, |_| ()).await.unwrap();
         folders.push(folder);
         assert_eq!((result.passed, result.revision), (passed, point.revision), "{}", result.detail);
         assert_eq!(source.archive().last_drill().await.unwrap(), Some(result));
@@ -248,6 +262,35 @@ async fn drill_detects_whether_the_backup_matches_the_cluster() {
     // Access to the store alone is not enough to forge a result.
     source.archive().place().put("drills/999999999999999", b"{}".to_vec()).await.unwrap();
     assert!(!source.archive().last_drill().await.unwrap().unwrap().passed);
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn drill_notices_a_changed_row_of_each_kind() {
+    let place = in_memory();
+    let key = key();
+    let folder = tempfile::tempdir().unwrap();
+    let mut register = Register::open(folder.path(), 13);
+    let archive = Archive::of(&place, CLUSTER, &key.public());
+    (0..5).for_each(|_| register.grow());
+    register.archive_log(&archive, &key.public(), 0).await;
+    register.archive_base(&archive, &key.public()).await;
+
+    let source = Source::find(&place, key, None).await.unwrap();
+    let run_drill = async |expected: DigestResponse| {
+        let scratch = tempfile::tempdir().unwrap();
+        drill_against(&source, scratch.path(), &expected, |_| ()).await.unwrap()
+    };
+    let digest = || response(&register.state.digest().unwrap());
+
+    for row in StoredRow::of_each_kind() {
+        let result = run_drill(row.while_changed(&register.state, 1, digest)).await;
+        assert!(!result.passed && result.detail.contains("differs"), "{row:?}: {}", result.detail);
+    }
+    assert!(run_drill(digest()).await.passed);
+
+    let of_earlier_release = DigestResponse { state_sha256: String::new(), ..digest() };
+    assert!(run_drill(of_earlier_release).await.passed);
 }
 
 /// Writes 30 entries in a directory and archives them, as a node does after it starts.

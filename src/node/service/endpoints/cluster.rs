@@ -167,6 +167,7 @@ async fn digest(order: &AdminCall, request: DigestRequest) -> Result<DigestRespo
         sha256: hex(&digest.sha256),
         index: digest.index.unwrap_or_default(),
         chain_hash: hex(&digest.chain_hash),
+        state_sha256: hex(&digest.state_sha256),
     })
 }
 

@@ -59,9 +59,7 @@ async fn backup_is_restored_with_another_master_key_or_none() {
 async fn drill_leaves_no_personal_id_on_disk() {
     for has_sealed_values in [false, true] {
         let ((source, digest), scratch) = (backup(has_sealed_values).await, tempfile::tempdir().unwrap());
-        let (sha256, chain_hash) = (dancu_sha256::hex(&digest.sha256), dancu_sha256::hex(&digest.chain_hash));
-        let expected = Expected { index: digest.index.unwrap(), sha256, chain_hash };
-        let result = drill(&source, scratch.path(), &expected, |_| ()).await.unwrap();
+        let result = drill_against(&source, scratch.path(), &response(&digest), |_| ()).await.unwrap();
         assert!(result.passed, "{}", result.detail);
         assert!(scratch.path().join("state").exists() && !shows_personal_ids(scratch.path()));
     }

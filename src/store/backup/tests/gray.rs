@@ -97,8 +97,8 @@ async fn failed_drill_is_reported_and_makes_a_base_due() {
         (keeper.problem().contains("drill failed"), keeper.is_base_due(&end))
     };
     assert_eq!(seen().await, (false, false));
-    let other = Expected { index: states[170].0.index, sha256: String::new(), chain_hash: String::new() };
-    drill(&source, tempfile::tempdir().unwrap().path(), &other, |_| ()).await.unwrap();
+    let other = DigestResponse { index: states[170].0.index, ..DigestResponse::default() };
+    drill_against(&source, tempfile::tempdir().unwrap().path(), &other, |_| ()).await.unwrap();
     assert_eq!(seen().await, (true, true));
 }
 

@@ -148,7 +148,7 @@ mod snapshot;
 mod staged;
 mod tables;
 #[cfg(test)]
-pub(super) mod tests;
+pub(crate) mod tests;
 mod unseal;
 mod view;
 mod warm_up;

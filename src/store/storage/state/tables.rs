@@ -34,14 +34,13 @@ pub(super) enum Table {
     RequestExpiry = 5,
     /// Node id -> the node's name at assignment.
     Node = 6,
-    /// The state machine's position and counters, which are part of neither the chain hash nor the digest. Also holds the nodes'
-    /// audit log checkpoints and receipt keys, which the digest omits because they change without a new revision, the
+    /// The state machine's position, counters and membership. Also the nodes' audit log checkpoints and receipt keys, the
     /// records of the write log (see `writes`), and the catalog of the audit trail (see `audit_catalog`).
     Meta = 7,
     /// Revision and uid -> the time at which the new version replaced the one in the history. Determines the order of deletion.
     Superseded = 8,
     /// Agencies, procedures, policies, consents, rosters, change requests, failed verification attempts, call counts and token keys; see
-    /// [`policy_key`]. The chain hash covers these rows, but the digest does not, because they change without a new revision.
+    /// [`policy_key`]. These rows change without a new revision.
     Policy = 9,
 }
 
@@ -57,18 +56,6 @@ impl Table {
         Self::Node,
         Self::Policy,
         Self::Meta,
-    ];
-
-    /// The tables that are identical on every node that applied the same log, and that the digest covers. The policy table is
-    /// identical too but not covered.
-    pub const REPLICATED: [Self; 7] = [
-        Self::Person,
-        Self::History,
-        Self::Superseded,
-        Self::Alias,
-        Self::Request,
-        Self::RequestExpiry,
-        Self::Node,
     ];
 
     /// The name of its column family.

@@ -7,6 +7,7 @@ mod compaction;
 mod costs;
 mod damage;
 mod decider;
+pub(crate) mod digest;
 mod encrypted;
 mod expiry;
 mod feed;
