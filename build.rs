@@ -80,10 +80,13 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     fs::write(out.join("dancu.debug.rs"), redacted.iter().map(debug_impls).collect::<String>())?;
     fs::write(out.join("dancu.json.rs"), json_form(&pool)?)?;
     fs::write(out.join("dancu.registry.rs"), person_accessors(&pool) + &status_codes(&pool))?;
-    fs::write(
-        out.join("dancu.methods.rs"),
-        services::public_methods(&pool)? + &services::unary_methods(&pool)? + &services::peer_rpcs(&pool),
-    )?;
+    let methods = [
+        services::public_methods(&pool)?,
+        services::unary_methods(&pool)?,
+        services::peer_rpcs(&pool),
+        services::public_rpcs(&pool)?,
+    ];
+    fs::write(out.join("dancu.methods.rs"), methods.concat())?;
     let openapi = openapi::description(&pool, |package| PUBLIC.contains(&package), |of| words(of).0);
     fs::write(out.join("dancu.openapi.json"), openapi.to_string())?;
     config

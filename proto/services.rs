@@ -99,3 +99,26 @@ pub fn peer_rpcs(pool: &DescriptorPool) -> String {
         macro_rules! with_peer_rpcs {{ ($callback:ident) => {{ $callback! {{ {names} }} }}; }}\n"
     )
 }
+
+/// Generates a macro that lists the public methods, from which `dancu-methods` defines its enum.
+pub fn public_rpcs(pool: &DescriptorPool) -> Result<String, fmt::Error> {
+    let mut rows = String::new();
+    for service in public_services(pool) {
+        for method in service.methods() {
+            writeln!(
+                rows,
+                "({service}{name}, {package:?}, \"{service}/{name}\", {requests}, {responses}),",
+                service = service.name(),
+                name = method.name(),
+                package = service.package_name(),
+                requests = method.is_client_streaming(),
+                responses = method.is_server_streaming(),
+            )?;
+        }
+    }
+
+    Ok(format!(
+        "#[doc(hidden)] #[macro_export]
+        macro_rules! with_public_rpcs {{ ($callback:ident) => {{ $callback! {{ {rows} }} }}; }}\n"
+    ))
+}

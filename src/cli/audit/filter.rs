@@ -1,13 +1,11 @@
 //! Interprets the filters of `dancu audit find`. A node compares them literally, so a mistyped filter would look like a search that
 //! found nothing.
 
-use dancu_proto::DESCRIPTORS;
+use dancu_methods::Method;
 use dancu_proto::registry::QueryAccessesRequest;
 use dancu_ui::Failure;
 use dancu_ui::audit::Names;
 use dancu_ui::language::localize;
-use prost::Message as _;
-use prost_types::FileDescriptorSet;
 
 use crate::m;
 
@@ -16,12 +14,8 @@ const HANDSHAKE: &str = "handshake";
 
 /// The methods that an audit record can have.
 fn methods() -> Vec<String> {
-    let set = FileDescriptorSet::decode(DESCRIPTORS).expect("the build generates these descriptors");
-    let mut methods = vec![HANDSHAKE.to_owned()];
-    for service in set.file.iter().flat_map(|file| &file.service).filter(|it| it.name() != "Peer") {
-        methods.extend(service.method.iter().map(|method| format!("{}/{}", service.name(), method.name())));
-    }
-    methods
+    let own = Method::ALL.iter().filter(|method| method.service().starts_with("dancu."));
+    [HANDSHAKE].into_iter().chain(own.map(|method| method.name())).map(str::to_owned).collect()
 }
 
 /// The recorded name of a method. `typed` may omit the service, include the package, and differ in case. It is empty if there is

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use dancu_domain::policy::Policies;
 use dancu_messages::api;
+use dancu_methods::{AdmissionClass, Method};
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Checkpoint, ConsentRecord, Consistency, ErrorReason, LogCoverage, RequestContext, ResponseMeta,
@@ -28,7 +29,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::admission::{Reservation, Ticket};
 use super::caller::Caller;
-use super::dispatch::{BATCHES, ConnectionContext, FOLLOW, RequestInfo};
+use super::dispatch::{ConnectionContext, RequestInfo};
 use super::{Shared, deadline, dispatch, status};
 use crate::raft::{Error, Fault, ReadMode, Reading, StateView};
 use dancu_store::audit::Audit;
@@ -50,8 +51,7 @@ pub(super) struct Call {
     deadline: Instant,
     /// The connection on which the request arrived.
     pub connection: Arc<ConnectionContext>,
-    /// The name of the method.
-    pub method: &'static str,
+    pub method: Method,
     /// True when the caller sent a correlation id.
     correlated: bool,
     /// `None` for operators, who must not be locked out during overload.
@@ -118,7 +118,7 @@ impl Shared {
     pub(super) async fn admit_part(
         self: &Arc<Self>,
         connection: Arc<ConnectionContext>,
-        method: &'static str,
+        method: Method,
     ) -> Result<Call, Status> {
         let timeout = Duration::from_millis(self.limits.default_deadline_ms);
         self.check_stream(&connection)?;
@@ -134,7 +134,7 @@ impl Shared {
     pub(super) fn admit_bulk(
         self: &Arc<Self>,
         connection: Arc<ConnectionContext>,
-        method: &'static str,
+        method: Method,
         deadline: Instant,
     ) -> Result<Call, Status> {
         self.check_stream(&connection)?;
@@ -149,8 +149,8 @@ impl Shared {
 }
 
 /// Returns a guard that makes background work yield during a call, or `None` if the method is served by background work.
-fn background_guard(method: &str) -> Option<background::Caller> {
-    let is_background = method == FOLLOW || method.starts_with("Statistics/");
+fn background_guard(method: Method) -> Option<background::Caller> {
+    let is_background = matches!(method.admission_class(), AdmissionClass::Background | AdmissionClass::Feed);
     (!is_background).then(background::Caller::waits)
 }
 
@@ -182,7 +182,10 @@ impl Call {
     pub(super) fn announce_record(&self) -> Result<(), Status> {
         let announced = self.shared.node.audit().map(|audit| audit.log()?.announce()).transpose();
         let announced = announced.map_err(|_| status::audit_unavailable())?;
-        if !BATCHES.contains(&self.method) && !self.shared.is_barrier_slow.load(Ordering::Relaxed) {
+
+        let is_slow =
+            matches!(self.method.admission_class(), AdmissionClass::Batch | AdmissionClass::Background);
+        if !is_slow && !self.shared.is_barrier_slow.load(Ordering::Relaxed) {
             *self.announced.lock() = announced;
         }
         Ok(())

@@ -1,5 +1,5 @@
-//! Role-based authorization: which methods each kind of caller may call. This is decided only here, before the request body is
-//! read.
+//! Role-based authorization: whether a caller has the role that a method requires (`dancu_methods`). This is decided only here,
+//! before the request body is read.
 //!
 //! - An **agency** (a client organization) may call the methods that read or write people's records. It may do so only on its own
 //!   behalf and within its permissions (see `domain::policy`). An officer's certificate has the role of its agency.
@@ -8,152 +8,17 @@
 //! - **Every client** may call health checks, reflection, statistics, and a few methods that return no person records, such as
 //!   lookups of administrative units.
 //!
-//! A method that is missing from the `METHODS` table is denied to every caller, so an omission cannot expose it. Operators
-//! cannot read person records and agencies cannot manage the cluster, whatever the policies say. Without TLS
-//! (`plaintext = true`), callers are not authenticated, and anyone may call every method in `METHODS`.
+//! Operators cannot read person records and agencies cannot manage the cluster, whatever the policies say. Without TLS
+//! (`plaintext = true`), callers are not authenticated, and anyone may call every method.
 
 use dancu_defects::{self as defect, Defect};
 use dancu_messages::{Message, api};
+use dancu_methods::Role;
 use dancu_proto::registry::{ErrorReason, RequestContext};
 use dancu_runtime::tls::{Principal, Right};
 use tonic::Status;
 
 use super::status;
-
-/// The role that a method requires.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum RequiredRole {
-    /// Any client certificate.
-    All,
-    /// An agency that reads records.
-    Agencies,
-    /// An agency that writes records.
-    Writers,
-    Operators,
-    /// An operator with the right to change the cluster.
-    Administrators,
-    /// An operator with access to the audit trail.
-    Auditors,
-}
-
-/// The methods of the client API by service.
-const METHODS: &[(&str, RequiredRole, &[&str])] = &[
-    (
-        "PopulationRegistry",
-        RequiredRole::Writers,
-        &[
-            "CreatePerson",
-            "UpdatePerson",
-            "PatchPerson",
-            "CommitBatch",
-            "WriteStream",
-            "CheckWrite",
-            "CommitEvent",
-            "Import",
-            "SetPersonStatus",
-            "SetProtection",
-            "MergePersons",
-        ],
-    ),
-    (
-        "PopulationRegistry",
-        RequiredRole::Agencies,
-        &["ReadPerson", "BatchReadPersons", "ReadPersonHistory", "FindPersons"],
-    ),
-    (
-        "DataAccess",
-        RequiredRole::Agencies,
-        &["ReadPersonAttributes", "ReadAttributeSet", "ListAttributeSets", "ReadHousehold"],
-    ),
-    (
-        "Verification",
-        RequiredRole::Agencies,
-        &[
-            "Verify",
-            "BatchVerify",
-            "VerifyStream",
-            "VerifyIdentifierLink",
-            "ResolveIdentifier",
-            "VerifyCredential",
-            "VerifyHousehold",
-        ],
-    ),
-    ("UinManagement", RequiredRole::Writers, &["GenerateUin", "CancelUin", "ReissueUin"]),
-    ("Verification", RequiredRole::All, &["VerifyReceipt"]),
-    ("UinManagement", RequiredRole::All, &["CheckUinStructure"]),
-    (
-        "Credentials",
-        RequiredRole::Writers,
-        &[
-            "IssueCredential",
-            "UpdateCredential",
-            "SuspendCredential",
-            "UnsuspendCredential",
-            "RevokeCredential",
-        ],
-    ),
-    ("Credentials", RequiredRole::Agencies, &["ReadCredentials"]),
-    ("EidAccount", RequiredRole::Writers, &["SetEidLevel", "LockEid", "UnlockEid"]),
-    ("EidAccount", RequiredRole::Agencies, &["ReadEid", "UseEid"]),
-    ("ChangeRequests", RequiredRole::Writers, &["SubmitChangeRequest", "DecideChangeRequest"]),
-    ("ChangeRequests", RequiredRole::Agencies, &["GetChangeRequest", "ListChangeRequests"]),
-    ("Office", RequiredRole::Agencies, &["ListActs"]),
-    ("Office", RequiredRole::All, &["DescribeCaller"]),
-    ("Residents", RequiredRole::Agencies, &["ListResidents"]),
-    ("Subscriptions", RequiredRole::Writers, &["Subscribe", "Unsubscribe"]),
-    ("Consent", RequiredRole::Writers, &["Grant", "Withdraw"]),
-    ("Consent", RequiredRole::Agencies, &["Check", "List"]),
-    (
-        "Policy",
-        RequiredRole::Administrators,
-        &["PutAgency", "PutProcedure", "PutPolicy", "ApplyPolicies", "SuspendAgency", "LiftGuesses"],
-    ),
-    ("ChangeFeed", RequiredRole::Agencies, &["Follow"]),
-    ("ChangeFeed", RequiredRole::Administrators, &["PutFeed", "DeleteFeed"]),
-    ("ChangeFeed", RequiredRole::Operators, &["ListFeeds"]),
-    ("Policy", RequiredRole::Operators, &["ReadPolicies"]),
-    ("Policy", RequiredRole::All, &["Explain"]),
-    ("Statistics", RequiredRole::All, &["CountPopulation", "CountEvents"]),
-    ("AdminUnits", RequiredRole::All, &["GetUnit", "ConvertUnit"]),
-    ("ClusterAdmin", RequiredRole::Operators, &["Status", "Digest", "ReadRecovery", "ReadDiagnostics"]),
-    (
-        "ClusterAdmin",
-        RequiredRole::Administrators,
-        &[
-            "Init",
-            "AddNode",
-            "Promote",
-            "RemoveNode",
-            "MoveNode",
-            "TransferLeadership",
-            "TriggerSnapshot",
-            "RotateReceiptKey",
-            "RaiseLevel",
-            "HoldLevel",
-            "ConfirmRecovery",
-            "Restrict",
-            "AssignNode",
-            "WithdrawReceiptKeys",
-            "SupplyAuditRecords",
-            "SalvageAuditRecords",
-        ],
-    ),
-    (
-        "Audit",
-        RequiredRole::Auditors,
-        &["AccessHistory", "Query", "Export", "GetCheckpoint", "ProveInclusion", "ProveConsistency"],
-    ),
-    ("Audit", RequiredRole::Agencies, &["DiscloseAccesses"]),
-    ("Health", RequiredRole::All, &["Check", "Watch", "List"]),
-    ("ServerReflection", RequiredRole::All, &["ServerReflectionInfo"]),
-];
-
-/// The role required by a method, given as in "Verification/Verify"; `None` for an unknown method.
-pub(super) fn required_role(method: &str) -> Option<RequiredRole> {
-    let (service, method) = method.split_once('/')?;
-    let line = METHODS.iter().find(|(name, _, methods)| *name == service && methods.contains(&method));
-    line.map(|(_, whom, _)| *whom)
-}
 
 /// The caller of a connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -174,36 +39,22 @@ impl Caller {
     ///
     /// # Errors
     /// `METHOD_NOT_PERMITTED`, with the required role.
-    pub fn check_method(&self, role: RequiredRole) -> Result<(), Status> {
-        let Self::Known(holder) = self else { return Ok(()) };
-        let may = match holder {
-            Principal::Agency(_) => {
-                matches!(role, RequiredRole::All | RequiredRole::Agencies | RequiredRole::Writers)
-            }
-            Principal::Operator { right: Right::Observe, .. } => {
-                matches!(role, RequiredRole::All | RequiredRole::Operators)
-            }
-            Principal::Operator { right: Right::Administer, .. } => {
-                matches!(role, RequiredRole::All | RequiredRole::Operators | RequiredRole::Administrators)
-            }
-            Principal::Operator { right: Right::Audit, .. } => {
-                matches!(role, RequiredRole::All | RequiredRole::Auditors)
-            }
-            // A connection replaces an officer by the officer's agency.
-            Principal::Node(_) | Principal::Officer(_) => false,
-        };
-        if may || defect::has(Defect::AnyRole) {
+    pub fn check_role(&self, role: Role) -> Result<(), Status> {
+        let Self::Known(principal) = self else { return Ok(()) };
+        if has_role(principal, role) || defect::has(Defect::AnyRole) {
             return Ok(());
         }
-        let (holder_kind, holder) = (holder.kind(), holder.label());
+
+        let holder_kind = principal.kind();
+        let holder = principal.label();
         let message: Message = match role {
-            RequiredRole::All => api::CallerNeedsCertificate { holder_kind, holder }.into(),
-            RequiredRole::Agencies | RequiredRole::Writers => {
+            Role::Anyone => api::CallerNeedsCertificate { holder_kind, holder }.into(),
+            Role::Reader | Role::Verifier | Role::Writer => {
                 api::CallerNeedsAgency { holder_kind, holder }.into()
             }
-            RequiredRole::Operators => api::CallerNeedsOperator { holder_kind, holder }.into(),
-            RequiredRole::Administrators => api::CallerNeedsAdministrator { holder_kind, holder }.into(),
-            RequiredRole::Auditors => api::CallerNeedsAuditor { holder_kind, holder }.into(),
+            Role::Observer => api::CallerNeedsOperator { holder_kind, holder }.into(),
+            Role::Administrator => api::CallerNeedsAdministrator { holder_kind, holder }.into(),
+            Role::Auditor => api::CallerNeedsAuditor { holder_kind, holder }.into(),
         };
         Err(status::denied(ErrorReason::MethodNotPermitted, message))
     }
@@ -236,8 +87,23 @@ impl Caller {
     }
 }
 
+fn has_role(principal: &Principal, role: Role) -> bool {
+    match principal {
+        Principal::Agency(_) => role == Role::Anyone || role.is_agency(),
+        Principal::Operator { right, .. } => match right {
+            Right::Observe => matches!(role, Role::Anyone | Role::Observer),
+            Right::Administer => matches!(role, Role::Anyone | Role::Observer | Role::Administrator),
+            Right::Audit => matches!(role, Role::Anyone | Role::Auditor),
+        },
+        // A connection replaces an officer by the officer's agency.
+        Principal::Node(_) | Principal::Officer(_) => false,
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use dancu_methods::Method;
+
     use super::*;
 
     fn context(agency: &str) -> RequestContext {
@@ -262,15 +128,8 @@ mod tests {
     #[test]
     fn node_certificate_may_call_no_method() {
         let node = Caller::Known(Principal::node("central-1"));
-        for whom in [
-            RequiredRole::All,
-            RequiredRole::Agencies,
-            RequiredRole::Writers,
-            RequiredRole::Operators,
-            RequiredRole::Administrators,
-            RequiredRole::Auditors,
-        ] {
-            assert!(node.check_method(whom).is_err(), "{whom:?}");
+        for method in Method::ALL {
+            assert!(node.check_role(method.role()).is_err(), "{method:?}");
         }
     }
 }

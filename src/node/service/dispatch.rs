@@ -9,11 +9,11 @@
 use std::collections::{BTreeSet, HashMap};
 use std::convert::Infallible;
 use std::future::Future;
+use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
-use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use dancu_proto::DESCRIPTORS;
+use dancu_methods::{AdmissionClass, Method, Role};
 use dancu_proto::registry::RequestContext;
 use dancu_runtime::id_token;
 use dancu_runtime::metrics::{CallKind, Metrics};
@@ -22,8 +22,6 @@ use dancu_runtime::trace::{self, Ids, Trace};
 use futures::future::BoxFuture;
 use hyper::header::CONTENT_TYPE;
 use hyper::{HeaderMap, Request, Response, Version};
-use prost::Message;
-use prost_types::FileDescriptorSet;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 use tonic::body::Body;
@@ -34,7 +32,7 @@ use tracing::field::Empty;
 use tracing::{Instrument, Span};
 
 use super::admission::{Admission, Lane, Ticket};
-use super::caller::{self, Caller, RequiredRole};
+use super::caller::Caller;
 use super::connections::{TrackedBody, UnreadResponses};
 use super::output_commit::OutputCommit;
 use super::sign_in::SignIn;
@@ -42,101 +40,38 @@ use super::{connect, gateway, status};
 use dancu_store::receipt::KeySet;
 
 /// The method name used for calls to methods that are not part of the API.
-pub(super) const OTHER: &str = "other";
-/// The duration of a stream is meaningless, so metrics count the parts of streaming methods. For imports these are the chunks.
-pub(super) const IMPORT: &str = "PopulationRegistry/Import";
-/// Metrics count each request in this stream.
-pub(super) const VERIFY_STREAM: &str = "Verification/VerifyStream";
-/// Metrics count each write in this stream.
-pub(super) const WRITE_STREAM: &str = "PopulationRegistry/WriteStream";
-/// Metrics count each message of this stream.
-pub(super) const FOLLOW: &str = "ChangeFeed/Follow";
-/// Methods that read many people. Statistics do so in the background, and the others in `Call::run_batch`.
-pub(super) const BATCHES: [&str; 11] = [
-    "ChangeRequests/ListChangeRequests",
-    "DataAccess/ReadHousehold",
-    "Office/ListActs",
-    "PopulationRegistry/BatchReadPersons",
-    "PopulationRegistry/FindPersons",
-    "PopulationRegistry/ReadPersonHistory",
-    "Residents/ListResidents",
-    "Statistics/CountEvents",
-    "Statistics/CountPopulation",
-    "Subscriptions/Subscribe",
-    "Verification/BatchVerify",
-];
+const OTHER: &str = "other";
 
-/// A method of the API.
-struct Method {
-    /// Its name in metrics and spans.
-    name: String,
-    /// The role required to call it.
-    role: Option<RequiredRole>,
-    /// The category under which the node's totals count its calls.
-    kind: CallKind,
-    /// Whether it streams requests or responses.
-    streams: bool,
-    /// Where its calls wait for admission. `None` for what matters most during overload, and for streams, whose messages are
-    /// admitted individually.
-    lane: Option<Lane>,
-}
-
-impl Method {
-    fn new(name: &str, streams: bool) -> Self {
-        let role = caller::required_role(name);
-        let kind = match role {
-            Some(RequiredRole::Writers) => CallKind::Write,
-            Some(RequiredRole::Agencies) if name.starts_with("Verification/") => CallKind::Verification,
-            Some(RequiredRole::Agencies) => CallKind::Read,
-            _ => CallKind::Other,
-        };
-        let is_exempt = streams || name.starts_with("ClusterAdmin/") || name.starts_with("Health/");
-        let is_batch = BATCHES.contains(&name) && !name.starts_with("Statistics/");
-        let lane = (!is_exempt).then_some(if is_batch { Lane::Batch } else { Lane::Single });
-        Self { name: name.to_owned(), role, kind, streams, lane }
+/// The category under which the node's totals count a method's calls.
+fn call_kind(method: Method) -> CallKind {
+    match method.role() {
+        // Feeds send a message every second, also without changes.
+        Role::Reader if method.admission_class() == AdmissionClass::Feed => CallKind::Other,
+        Role::Reader => CallKind::Read,
+        Role::Verifier => CallKind::Verification,
+        Role::Writer => CallKind::Write,
+        Role::Anyone | Role::Observer | Role::Administrator | Role::Auditor => CallKind::Other,
     }
 }
 
-/// The methods of standard gRPC services that this server offers, and whether each one streams.
-const STANDARD_METHODS: [(&str, &str, bool); 5] = [
-    ("grpc.health.v1", "Health/Check", false),
-    ("grpc.health.v1", "Health/Watch", true),
-    ("grpc.health.v1", "Health/List", false),
-    ("grpc.reflection.v1", "ServerReflection/ServerReflectionInfo", true),
-    ("grpc.reflection.v1alpha", "ServerReflection/ServerReflectionInfo", true),
-];
-
-/// All served methods, by request path.
-static METHODS: LazyLock<HashMap<String, Method>> = LazyLock::new(|| {
-    let set = FileDescriptorSet::decode(DESCRIPTORS).expect("the build generates these descriptors");
-    let mut methods = HashMap::new();
-    for file in &set.file {
-        for service in &file.service {
-            for method in &service.method {
-                let name = format!("{}/{}", service.name(), method.name());
-                let streams = method.client_streaming() || method.server_streaming();
-                methods.insert(format!("/{}.{name}", file.package()), Method::new(&name, streams));
-            }
-        }
+/// Where a method's calls wait for admission. The messages of a stream wait individually instead.
+fn lane(method: Method) -> Option<Lane> {
+    match method.admission_class() {
+        AdmissionClass::Single | AdmissionClass::Background => Some(Lane::Single),
+        AdmissionClass::Batch => Some(Lane::Batch),
+        AdmissionClass::Exempt | AdmissionClass::Stream | AdmissionClass::Feed => None,
     }
-    // Peer methods are served by a separate listener.
-    methods.retain(|_, method| !method.name.starts_with("Peer/"));
-    methods.extend(
-        STANDARD_METHODS
-            .map(|(package, name, streams)| (format!("/{package}.{name}"), Method::new(name, streams))),
-    );
-    methods
-});
+}
+
+/// Whether metrics count a method's messages instead of its calls, because the duration of a stream is meaningless.
+fn is_counted_by_message(method: Method) -> bool {
+    matches!(method.admission_class(), AdmissionClass::Stream | AdmissionClass::Feed)
+}
 
 /// Returns the fully qualified names of the API's services that begin with `start`.
 pub(super) fn services(start: &str) -> impl Iterator<Item = &'static str> {
-    let names = METHODS.keys().filter_map(|path| path.split('/').nth(1));
+    let names = Method::ALL.iter().map(|method| method.service());
     names.filter(|name| name.starts_with(start)).collect::<BTreeSet<_>>().into_iter()
-}
-
-/// Returns whether the method at `path` streams requests or responses, or `None` if there is no such method.
-pub(super) fn streams(path: &str) -> Option<bool> {
-    METHODS.get(path).map(|method| method.streams)
 }
 
 /// What [`Dispatcher`] needs from the node: admission decisions, response headers, receipt keys and auditing.
@@ -146,7 +81,7 @@ pub(super) trait Gatekeeper: Send + Sync + 'static {
 
     /// Returns an error if this cluster does not currently serve this role, or if the headers show that the caller was last
     /// served by an unrelated cluster.
-    fn serves(&self, role: RequiredRole, headers: &HeaderMap) -> Result<(), Status>;
+    fn serves(&self, role: Role, headers: &HeaderMap) -> Result<(), Status>;
 
     /// Returns the context of a call for the officer whom an ID token proves.
     fn sign_in(&self, connection: &ConnectionContext, token: &str) -> Result<Arc<ConnectionContext>, Status>;
@@ -155,13 +90,13 @@ pub(super) trait Gatekeeper: Send + Sync + 'static {
     fn check_gateway(&self, connection: &ConnectionContext) -> Result<(), Status>;
 
     /// Adds the headers that every response to callers with this role carries.
-    fn add_response_headers(&self, role: Option<RequiredRole>, response: &mut HeaderMap);
+    fn add_response_headers(&self, role: Option<Role>, response: &mut HeaderMap);
 
     /// The public keys for all receipts of the cluster, as far as this node knows them.
     fn receipt_keys(&self) -> BoxFuture<'_, Result<KeySet, Status>>;
 
     /// Audits a call that was denied because the caller may not use the method, or may not act for the specified agency.
-    fn refused(&self, method: &'static str, connection: &ConnectionContext, why: &Status);
+    fn refused(&self, method: Method, connection: &ConnectionContext, why: &Status);
 }
 
 /// The maximum number of open streaming calls on one connection. Each one can buffer a partially received message.
@@ -259,8 +194,7 @@ pub(super) struct Dispatcher {
 pub(super) struct RequestInfo {
     /// The connection on which the request arrived.
     pub connection: Arc<ConnectionContext>,
-    /// The method name, as used in metrics and audit records.
-    pub method: &'static str,
+    pub method: Method,
     /// True if the caller sent a correlation id, which is then already in the span.
     pub correlated: bool,
     /// `None` if the call is exempt from admission control.
@@ -269,13 +203,13 @@ pub(super) struct RequestInfo {
 
 /// Creates the span of a call. For calls about people the span has level debug, like all lines logged within it except reports
 /// of bugs, because creating the span and formatting its fields costs 5% of a verification.
-fn span_of(method: Option<&'static Method>, ids: &Ids) -> Span {
+fn span_of(method: Option<Method>, ids: &Ids) -> Span {
     /// Creates the span at the given level.
     macro_rules! span {
         ($level:ident) => {
             tracing::$level!(
                 "call",
-                method = method.map_or(OTHER, |known| known.name.as_str()),
+                method = method.map_or(OTHER, Method::name),
                 correlation_id = ids.correlation_id(),
                 x_request_id = ids.x_request_id(),
                 traceparent = ids.traceparent(),
@@ -284,10 +218,8 @@ fn span_of(method: Option<&'static Method>, ids: &Ids) -> Span {
             )
         };
     }
-    match method.and_then(|known| known.role) {
-        Some(RequiredRole::Operators | RequiredRole::Administrators | RequiredRole::Auditors) => {
-            span!(info_span)
-        }
+    match method.map(Method::role) {
+        Some(Role::Observer | Role::Administrator | Role::Auditor) => span!(info_span),
         _ => span!(debug_span),
     }
 }
@@ -359,7 +291,7 @@ impl Dispatcher {
     /// # Errors
     /// `METHOD_NOT_PERMITTED`, or `NOT_READY` without a cluster.
     pub async fn receipt_keys(&self, connection: &ConnectionContext) -> Result<KeySet, Status> {
-        connection.caller.check_method(RequiredRole::All)?;
+        connection.caller.check_role(Role::Anyone)?;
         self.gatekeeper.receipt_keys().await
     }
 
@@ -370,29 +302,29 @@ impl Dispatcher {
         mut request: Request<Body>,
         arrived: Instant,
     ) -> Response<Body> {
-        let known = METHODS.get(request.uri().path());
-        let method = known.map_or(OTHER, |known| known.name.as_str());
+        let method = Method::from_path(request.uri().path());
+        let method_name = method.map_or(OTHER, Method::name);
         let ids = Ids::from_headers(request.headers());
-        let (span, correlated) = (span_of(known, &ids), ids.correlation_id().is_some());
-        let trace = Trace::start(self.metrics.clone(), method, ids.clone());
-        let kind = known.map_or(CallKind::Other, |known| known.kind);
-        let timer = (!matches!(method, IMPORT | WRITE_STREAM | VERIFY_STREAM | FOLLOW)).then(|| CallTimer {
+        let span = span_of(method, &ids);
+        let trace = Trace::start(self.metrics.clone(), method_name, ids.clone());
+        let timer = (!method.is_some_and(is_counted_by_message)).then(|| CallTimer {
             trace: &trace,
-            method,
-            kind,
+            method: method_name,
+            kind: method.map_or(CallKind::Other, call_kind),
             code: Code::Cancelled,
         });
-        let response = match self.admit(known, connection, &mut request, arrived).await {
-            Ok((connection, ticket)) => {
-                let info = RequestInfo { connection, method, correlated, ticket };
+
+        let response = match self.admit(method, connection, &mut request, arrived, &ids).await {
+            Ok(info) => {
                 request.extensions_mut().insert(info);
                 let Ok(response) = trace.scope(self.serve(request).instrument(span.clone())).await;
                 response
             }
             Err(refusal) => refusal.into_http(),
         };
+
         let mut response = translate_transport_error(response, self.max_message_bytes);
-        self.gatekeeper.add_response_headers(known.and_then(|known| known.role), response.headers_mut());
+        self.gatekeeper.add_response_headers(method.map(Method::role), response.headers_mut());
         ids.write_to(response.headers_mut());
         let code = code_of(response.headers());
         let elapsed = trace.finish(name(code));
@@ -415,37 +347,49 @@ impl Dispatcher {
         }
     }
 
-    /// Checks that the caller may use the method and that the node has capacity. Returns the context in which the call runs.
+    /// Checks that the caller may use the method and that the node has capacity.
     async fn admit(
         &self,
-        method: Option<&'static Method>,
+        method: Option<Method>,
         connection: &Arc<ConnectionContext>,
         request: &mut Request<Body>,
         arrived: Instant,
-    ) -> Result<(Arc<ConnectionContext>, Option<Arc<Ticket>>), Status> {
-        let headers = request.headers();
+        ids: &Ids,
+    ) -> Result<RequestInfo, Status> {
         let method = method.ok_or_else(status::unknown_method)?;
-        let whom = method
-            .role
-            .ok_or_else(|| status::internal_bug("a method is missing in the table of required roles"))?;
-        let audit = |why: &Status| self.gatekeeper.refused(&method.name, connection, why);
-        let caller = match headers.get(id_token::HEADER) {
+        let connection = self.authorize(method, connection, request.headers())?;
+
+        let lane = lane(method).filter(|_| !connection.caller.is_operator());
+        let ticket = match self.gatekeeper.admission().zip(lane) {
+            Some((admission, lane)) => {
+                Some(Arc::new(admission.admit(lane, &connection.caller, arrived, request.body_mut()).await?))
+            }
+            None => None,
+        };
+        Ok(RequestInfo { connection, method, correlated: ids.correlation_id().is_some(), ticket })
+    }
+
+    /// Identifies the officer and the agency behind a call, and checks their role. Returns the context in which the call runs.
+    fn authorize(
+        &self,
+        method: Method,
+        connection: &Arc<ConnectionContext>,
+        headers: &HeaderMap,
+    ) -> Result<Arc<ConnectionContext>, Status> {
+        let audit = |why: &Status| self.gatekeeper.refused(method, connection, why);
+        let context = match headers.get(id_token::HEADER) {
             Some(token) => {
                 self.gatekeeper.sign_in(connection, token.to_str().unwrap_or_default()).inspect_err(audit)?
             }
             None => connection.clone(),
         };
-        let caller = gateway::claimed(&caller, headers).inspect_err(audit)?.unwrap_or(caller);
-        let audit = |why: &Status| self.gatekeeper.refused(&method.name, &caller, why);
-        self.gatekeeper.check_gateway(&caller).inspect_err(audit)?;
-        caller.caller.check_method(whom).inspect_err(audit)?;
-        self.gatekeeper.serves(whom, headers)?;
-        let lane = method.lane.filter(|_| !caller.caller.is_operator());
-        let Some((admission, lane)) = self.gatekeeper.admission().zip(lane) else {
-            return Ok((caller, None));
-        };
-        let ticket = admission.admit(lane, &caller.caller, arrived, request.body_mut()).await?;
-        Ok((caller, Some(Arc::new(ticket))))
+        let context = gateway::claimed(&context, headers).inspect_err(audit)?.unwrap_or(context);
+
+        let audit = |why: &Status| self.gatekeeper.refused(method, &context, why);
+        self.gatekeeper.check_gateway(&context).inspect_err(audit)?;
+        context.caller.check_role(method.role()).inspect_err(audit)?;
+        self.gatekeeper.serves(method.role(), headers)?;
+        Ok(context)
     }
 }
 
@@ -495,20 +439,20 @@ impl CallTimer<'_> {
     /// Those of `work`.
     pub async fn measure_part<T>(
         metrics: &Arc<Metrics>,
-        method: &'static str,
+        method: Method,
         work: impl Future<Output = Result<T, Status>>,
     ) -> Result<T, Status> {
-        let kind = match method {
-            IMPORT | WRITE_STREAM => CallKind::Write,
-            VERIFY_STREAM => CallKind::Verification,
-            // Feeds send a message every second, also without changes.
-            _ => CallKind::Other,
-        };
-        let trace = Trace::start(metrics.clone(), method, Ids::default());
-        if method == FOLLOW {
+        let trace = Trace::start(metrics.clone(), method.name(), Ids::default());
+        if method.admission_class() == AdmissionClass::Feed {
             trace.exempt();
         }
-        let mut timer = CallTimer { trace: &trace, method, kind, code: Code::Cancelled };
+
+        let mut timer = CallTimer {
+            trace: &trace,
+            method: method.name(),
+            kind: call_kind(method),
+            code: Code::Cancelled,
+        };
         let done = trace.scope(work).await;
         timer.code = done.as_ref().map_or_else(Status::code, |_| Code::Ok);
         done
@@ -565,24 +509,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_method_of_the_api_has_a_name() {
-        assert_eq!(METHODS["/dancu.registry.v1.Verification/Verify"].name, "Verification/Verify");
-        assert_eq!(METHODS["/dancu.cluster.v1.ClusterAdmin/Init"].name, "ClusterAdmin/Init");
-        for named in [IMPORT, WRITE_STREAM, VERIFY_STREAM, FOLLOW].iter().chain(&BATCHES) {
-            assert!(METHODS.values().any(|method| method.name == *named), "{named}");
-        }
-    }
-
-    #[test]
     fn methods_are_counted_by_what_they_do() {
-        for (name, kind) in [
-            ("Verification/BatchVerify", CallKind::Verification),
-            ("Verification/VerifyReceipt", CallKind::Other),
-            ("PopulationRegistry/ReadPerson", CallKind::Read),
-            ("PopulationRegistry/CommitEvent", CallKind::Write),
-            ("Policy/PutPolicy", CallKind::Other),
+        for (method, kind) in [
+            (Method::VerificationBatchVerify, CallKind::Verification),
+            (Method::VerificationVerifyStream, CallKind::Verification),
+            (Method::VerificationVerifyReceipt, CallKind::Other),
+            (Method::PopulationRegistryReadPerson, CallKind::Read),
+            (Method::PopulationRegistryCommitEvent, CallKind::Write),
+            (Method::PopulationRegistryImport, CallKind::Write),
+            (Method::ChangeFeedFollow, CallKind::Other),
+            (Method::PolicyPutPolicy, CallKind::Other),
         ] {
-            assert_eq!(Method::new(name, false).kind, kind, "{name}");
+            assert_eq!(call_kind(method), kind, "{method:?}");
         }
     }
 }

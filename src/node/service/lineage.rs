@@ -11,13 +11,13 @@
 
 use dancu_defects::{self as defect, Defect};
 use dancu_messages::api;
+use dancu_methods::Role;
 use dancu_proto::CLUSTER_ID;
 use dancu_proto::registry::ErrorReason;
 use hyper::HeaderMap;
 use hyper::header::HeaderValue;
 use tonic::Status;
 
-use super::caller::RequiredRole;
 use super::{Shared, status};
 
 impl Shared {
@@ -25,16 +25,14 @@ impl Shared {
     ///
     /// # Errors
     /// `OTHER_CLUSTER`, `RECOVERY_UNCONFIRMED`.
-    pub(super) fn check_lineage(&self, role: RequiredRole, headers: &HeaderMap) -> Result<(), Status> {
+    pub(super) fn check_lineage(&self, role: Role, headers: &HeaderMap) -> Result<(), Status> {
         let known = headers.get(CLUSTER_ID).filter(|known| Some(*known) != self.cluster.get());
         let known = known.and_then(|id| id.to_str().ok());
         let is_other = |id: &str| self.node.replica().is_ok() && !self.node.goes_on_from(id, 0);
         if known.is_some_and(is_other) {
             return Err(status::denied(ErrorReason::OtherCluster, api::CLUSTER_NOT_CONTINUED));
         }
-        if matches!(role, RequiredRole::Agencies | RequiredRole::Writers)
-            && !defect::has(Defect::UnconfirmedRecovery)
-        {
+        if role.is_agency() && !defect::has(Defect::UnconfirmedRecovery) {
             let served = self.node.serves_agencies();
             served.map_err(|why| status::denied(ErrorReason::RecoveryUnconfirmed, why))?;
         }

@@ -27,6 +27,7 @@ use dancu_domain::policy::Licence;
 use dancu_domain::policy::officers::DailyLimit;
 use dancu_domain::{feed, validate};
 use dancu_messages::api;
+use dancu_methods::Method;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
     Consistency, ErrorReason, Feed, LegalBasis, ReadOptions, Rejection, RequestContext,
@@ -38,7 +39,7 @@ use tonic::{Request, Response, Status};
 use super::access_record::{self, AccessRecordBuilder};
 use super::call::Call;
 use super::caller::Caller;
-use super::dispatch::{ConnectionContext, FOLLOW};
+use super::dispatch::ConnectionContext;
 use super::read::{self, LicensedView};
 use super::{Shared, status};
 use crate::raft::ReadMode;
@@ -91,7 +92,7 @@ impl Shared {
     /// See [`Shared::admit_part`] and [`Shared::lookup`].
     pub(super) async fn lookup_part<Q, A>(
         self: &Arc<Self>,
-        method: &'static str,
+        method: Method,
         connection: Arc<ConnectionContext>,
         request: Q,
         serve: impl AsyncFnOnce(&Lookup, Q) -> Result<A, Status>,
@@ -123,7 +124,7 @@ impl Shared {
         // without a cluster reads nothing and has no log.
         let Some(audit) = self.node.audit() else { return answer.map(|answer| (answer, None)) };
         let mut record = std::mem::take(&mut *lookup.access_record.record());
-        method.clone_into(&mut record.method);
+        method.name().clone_into(&mut record.method);
         record.caller.clone_from(&lookup.connection.name);
         if lookup.connection.officer.is_some() {
             // The request may have been rejected before it was identified.
@@ -136,7 +137,7 @@ impl Shared {
             record.result.clear();
             record.persons.iter_mut().for_each(access_record::clear_verdicts);
         }
-        if method == FOLLOW && answer.is_ok() && record.persons.is_empty() {
+        if method == Method::ChangeFeedFollow && answer.is_ok() && record.persons.is_empty() {
             // An empty feed message contains no personal data, so it is not audited.
             return answer.map(|answer| (answer, None));
         }

@@ -87,7 +87,8 @@ use std::thread::available_parallelism;
 use std::time::Duration;
 
 use agency_limits::AgencyLimits;
-use caller::{Caller, RequiredRole};
+use caller::Caller;
+use dancu_methods::{Method, Role};
 use dancu_proto::LEADER_ADDRESS;
 use dancu_runtime::config::LimitsConfig;
 use dancu_runtime::machine::Connection;
@@ -283,13 +284,13 @@ impl dispatch::Gatekeeper for Shared {
         gateway::check(&self.node, connection)
     }
 
-    fn serves(&self, role: RequiredRole, headers: &HeaderMap) -> Result<(), Status> {
+    fn serves(&self, role: Role, headers: &HeaderMap) -> Result<(), Status> {
         self.check_lineage(role, headers)
     }
 
-    fn add_response_headers(&self, role: Option<RequiredRole>, response: &mut HeaderMap) {
+    fn add_response_headers(&self, role: Option<Role>, response: &mut HeaderMap) {
         self.add_cluster_id_header(response);
-        if matches!(role, Some(RequiredRole::Writers | RequiredRole::Administrators))
+        if matches!(role, Some(Role::Writer | Role::Administrator))
             && let Ok(replica) = self.node.replica()
             && let Some(leader) = replica.other_leader()
             && let Ok(address) = HeaderValue::from_str(&leader.client_address)
@@ -302,7 +303,7 @@ impl dispatch::Gatekeeper for Shared {
         Box::pin(async { Ok(self.node.receipt_keys().await?) })
     }
 
-    fn refused(&self, method: &'static str, connection: &ConnectionContext, why: &Status) {
+    fn refused(&self, method: Method, connection: &ConnectionContext, why: &Status) {
         self.record_refusal(method, connection, why);
     }
 }

@@ -25,10 +25,6 @@ use super::caller::Caller;
 use super::dispatch::{ConnectionContext, Dispatcher};
 use super::request_body::RequestBody;
 
-/// Methods with client streams.
-const CLIENT_STREAMING_METHODS: [&str; 4] =
-    ["/Import", "/WriteStream", "/VerifyStream", "/ServerReflectionInfo"];
-
 /// Maximum number of streams on one connection.
 const MAX_STREAMS: u32 = 1024;
 
@@ -82,8 +78,8 @@ async fn serve_connection<I>(
     let answer = service_fn(move |request: hyper::Request<hyper::body::Incoming>| {
         let (calls, connection, arrived) = (calls.clone(), connection.clone(), Instant::now());
         // Client streams have no deadline.
-        let is_client_stream =
-            CLIENT_STREAMING_METHODS.iter().any(|method| request.uri().path().ends_with(method));
+        let is_client_stream = dancu_methods::Method::from_path(request.uri().path())
+            .is_some_and(dancu_methods::Method::streams_requests);
         let request = request.map(|body| {
             if is_client_stream {
                 Body::new(body)

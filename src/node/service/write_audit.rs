@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use dancu_domain::command::{accepted_change, requested_change};
 use dancu_domain::level::{VERSION_4, VERSION_6};
 use dancu_domain::policy::needs_of;
+use dancu_methods::Method;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{AccessRecord, AccessedPerson, ErrorReason, RequestContext, WriteOutcome};
 use dancu_proto::store::command::Op;
@@ -135,10 +136,10 @@ pub(super) fn handshakes(shared: &Arc<Shared>) -> impl Fn(&io::Error) + Send + '
 
 impl Shared {
     /// The sender of a change that arrives on a connection. It names this node only if the cluster version records that.
-    pub(super) fn sender(&self, connection: &ConnectionContext, method: &str) -> Sender {
+    pub(super) fn sender(&self, connection: &ConnectionContext, method: Method) -> Sender {
         let replica = self.node.replica().ok().filter(|replica| replica.state.level() >= VERSION_6);
         Sender {
-            method: method.to_owned(),
+            method: method.name().to_owned(),
             caller: connection.name.clone(),
             certificate: connection.certificate.clone(),
             node_id: replica.map_or(0, |replica| replica.identity.node_id),
@@ -152,7 +153,7 @@ impl Shared {
     /// `AUDIT_UNAVAILABLE` if the write was only checked and the record cannot be written.
     pub(super) fn record_write(
         &self,
-        method: &str,
+        method: Method,
         connection: &ConnectionContext,
         asked: WriteAudit,
         mut seen: AccessRecord,
@@ -167,7 +168,8 @@ impl Shared {
             leave_to_write_log(&mut seen, reply);
         }
         let Some(record) = asked.record(seen, outcome) else { return Ok(()) };
-        let recorded = self.record_as(AccessRecord { method: method.to_owned(), ..record }, connection);
+        let recorded =
+            self.record_as(AccessRecord { method: method.name().to_owned(), ..record }, connection);
         if is_check { recorded } else { Ok(()) }
     }
 
@@ -183,19 +185,20 @@ impl Shared {
     /// `AUDIT_UNAVAILABLE`.
     pub(super) fn record_gateway(
         &self,
-        method: &str,
+        method: Method,
         connection: &ConnectionContext,
         asked: &WriteAudit,
     ) -> Result<(), Status> {
         if connection.gateway.is_none() || asked.is_check || asked.has_no_history || self.has_write_log() {
             return Ok(());
         }
-        let (method, context, result) = (method.to_owned(), asked.context.clone(), "SUBMITTED".to_owned());
+        let (method, context, result) =
+            (method.name().to_owned(), asked.context.clone(), "SUBMITTED".to_owned());
         self.record_as(AccessRecord { method, context, result, ..AccessRecord::default() }, connection)
     }
 
     /// Audits a call that was rejected before its request was read.
-    pub(super) fn record_refusal(&self, method: &str, connection: &ConnectionContext, why: &Status) {
+    pub(super) fn record_refusal(&self, method: Method, connection: &ConnectionContext, why: &Status) {
         let context = connection.officer.is_some().then(RequestContext::default);
         self.record_denial(method, connection, context, why);
     }
@@ -203,7 +206,7 @@ impl Shared {
     /// Audits a write whose valid context was rejected, if the reason is that it names another agency or officer.
     pub(super) fn record_mismatch(
         &self,
-        method: &str,
+        method: Method,
         connection: &ConnectionContext,
         context: &RequestContext,
         why: &Status,
@@ -215,7 +218,7 @@ impl Shared {
 
     fn record_denial(
         &self,
-        method: &str,
+        method: Method,
         connection: &ConnectionContext,
         mut context: Option<RequestContext>,
         why: &Status,
@@ -223,7 +226,8 @@ impl Shared {
         if let Some(context) = &mut context {
             connection.attribute(context);
         }
-        let mut record = AccessRecord { method: method.to_owned(), context, ..AccessRecord::default() };
+        let mut record =
+            AccessRecord { method: method.name().to_owned(), context, ..AccessRecord::default() };
         refuse(&mut record, why);
         // The call is rejected whether or not it can be recorded.
         drop(self.record_as(record, connection));

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use dancu_client::Client;
 use dancu_domain::access;
 use dancu_messages::api;
+use dancu_methods::Method;
 use dancu_proto::registry::{
     AccessRecord, AccessedPerson, DisclosedAccess, DisclosedSubscription, Operation, Procedure,
     ReadPoliciesResponse, RequestContext,
@@ -170,24 +171,6 @@ pub fn subscription(of: &DisclosedSubscription) -> String {
     localize(m::AuditSubscription { agency, purpose: &of.purpose, from, until })
 }
 
-/// Describes what a method reveals about a person. Used when the audit record lists neither fields nor a result.
-pub fn shown_by(method: &str) -> &'static str {
-    match method {
-        "PopulationRegistry/ReadPerson"
-        | "PopulationRegistry/BatchReadPersons"
-        | "PopulationRegistry/FindPersons" => tr(m::AUDIT_SAW_RECORD),
-        "PopulationRegistry/ReadPersonHistory" => tr(m::AUDIT_SAW_HISTORY),
-        "Credentials/ReadCredentials" => tr(m::AUDIT_SAW_CREDENTIALS),
-        "EidAccount/ReadEid" | "EidAccount/UseEid" => tr(m::AUDIT_SAW_EID),
-        "ChangeFeed/Follow" => tr(m::AUDIT_SAW_NEWS),
-        "Consent/Check" | "Consent/List" => tr(m::AUDIT_SAW_CONSENTS),
-        "Audit/AccessHistory" | "Audit/DiscloseAccesses" | "Audit/Query" | "Audit/ProveInclusion" => {
-            tr(m::AUDIT_SAW_ACCESSES)
-        }
-        _ => "",
-    }
-}
-
 /// Formats the result in an audit record: an enum name is converted to lower case, and a description of a change is kept.
 fn result(text: &str) -> String {
     let is_name = text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
@@ -205,10 +188,11 @@ pub fn what(record: &AccessRecord, person: Option<&AccessedPerson>) -> String {
 }
 
 fn revealed(record: &AccessRecord, person: Option<&AccessedPerson>) -> String {
+    let method = Method::from_name(&record.method);
     let refusal =
         (record.code != 0).then(|| localize(m::AuditRefused { reason: language::reason(record.reason()) }));
-    if let ("PopulationRegistry/CheckWrite", Some(operation)) =
-        (record.method.as_str(), Operation::from_str_name(&record.result))
+    if method == Some(Method::PopulationRegistryCheckWrite)
+        && let Some(operation) = Operation::from_str_name(&record.result)
     {
         let checked = localize(m::AuditCheckedWrite { operation: in_words(operation) });
         return [checked].into_iter().chain(refusal).collect::<Vec<_>>().join("; ");
@@ -216,17 +200,29 @@ fn revealed(record: &AccessRecord, person: Option<&AccessedPerson>) -> String {
     if let Some(refusal) = refusal {
         return refusal;
     }
-    let told = person.map(|person| {
-        let told = person.attributes().zip(person.verdicts());
-        let words = |(attribute, verdict)| [in_words(attribute), in_words(verdict)].join(" ");
-        told.map(words).collect::<Vec<_>>()
-    });
-    match told {
-        Some(told) if !told.is_empty() => told.join(", "),
-        _ if !record.result.is_empty() => result(&record.result),
-        _ if record.fields.is_empty() => shown_by(&record.method).to_owned(),
-        _ => record.fields().map(in_words).collect::<Vec<_>>().join(", "),
+
+    let verdicts: Vec<String> = person
+        .into_iter()
+        .flat_map(|person| person.attributes().zip(person.verdicts()))
+        .map(|(attribute, verdict)| format!("{} {}", in_words(attribute), in_words(verdict)))
+        .collect();
+    if !verdicts.is_empty() {
+        return verdicts.join(", ");
     }
+
+    // A method of a later release has no description here.
+    let description = method.map_or(record.method.as_str(), |method| tr(method.description()));
+    if !record.result.is_empty() {
+        return match method {
+            // The result is the ID of the request.
+            Some(Method::ChangeRequestsGetChangeRequest) => format!("{description} ({})", record.result),
+            _ => result(&record.result),
+        };
+    }
+    if !record.fields.is_empty() {
+        return record.fields().map(in_words).collect::<Vec<_>>().join(", ");
+    }
+    description.to_owned()
 }
 
 #[cfg(test)]
@@ -305,6 +301,33 @@ mod tests {
         );
         let rejected = AccessRecord { code: 9, reason: ErrorReason::EventConflict.into(), ..check };
         assert!(what(&rejected, None).starts_with("checked a change (death) without making it; refused: "));
+    }
+
+    #[test]
+    fn every_method_is_described_in_both_languages() {
+        for method in Method::ALL {
+            let access = AccessRecord { method: method.name().into(), ..read(&[]) };
+            let english = within(Language::En, || what(&access, None));
+            let vietnamese = within(Language::Vi, || what(&access, None));
+            assert!(!english.is_empty() && english != method.name(), "{method:?}");
+            assert!(!vietnamese.is_empty() && vietnamese != english, "{method:?}");
+        }
+
+        let untranslated = language::spelling::english_words_in(&dancu_methods::CATALOG);
+        assert!(untranslated.is_empty(), "{untranslated:#?}");
+    }
+
+    #[test]
+    fn change_request_is_described_with_its_id() {
+        let method = Method::ChangeRequestsGetChangeRequest.name().into();
+        let access = AccessRecord { method, result: "R-7".into(), ..read(&[]) };
+        assert_eq!(what(&access, None), "a change request (R-7)");
+    }
+
+    #[test]
+    fn unknown_method_is_shown_by_its_name() {
+        let access = AccessRecord { method: "Later/Read".into(), ..read(&[]) };
+        assert_eq!(what(&access, None), "Later/Read");
     }
 
     #[test]

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use dancu_methods::Method;
 use dancu_proto::error::localizable;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{AccessRecord, RequestContext};
@@ -22,7 +23,6 @@ use crate::raft::{Bulk, Error, Node, Submission};
 use crate::service::access_record::AccessRecordBuilder;
 use crate::service::budget::Charge;
 use crate::service::caller::Caller;
-use crate::service::dispatch::{IMPORT, WRITE_STREAM};
 use crate::service::refusal::{self, WriteRequest};
 use crate::service::status;
 use crate::service::write_audit::WriteAudit;
@@ -205,8 +205,10 @@ impl Call {
             _ => command.writes().len(),
         };
         match self.method {
-            IMPORT => Some(Bulk::Chunk(Duration::from_millis(self.shared.limits.max_deadline_ms))),
-            WRITE_STREAM => Some(Bulk::Streamed(self.deadline - Instant::now())),
+            Method::PopulationRegistryImport => {
+                Some(Bulk::Chunk(Duration::from_millis(self.shared.limits.max_deadline_ms)))
+            }
+            Method::PopulationRegistryWriteStream => Some(Bulk::Streamed(self.deadline - Instant::now())),
             _ => (size > MAX_INTERACTIVE_WRITES).then_some(Bulk::Batch(self.deadline)),
         }
     }

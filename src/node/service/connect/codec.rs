@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use dancu_messages::api;
+use dancu_methods::Method;
 use hyper::StatusCode;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::http::request::Parts;
@@ -39,7 +40,7 @@ impl Codec {
         let declared = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
         // Browsers add a character set.
         let declared = declared.and_then(|value| value.split(';').next()).unwrap_or_default().trim();
-        let known = dispatch::streams(path);
+        let known = Method::from_path(path).map(Method::is_streaming);
         let streams = known.unwrap_or_else(|| declared.starts_with("application/connect+"));
         let is_declared = |is_json| declared.eq_ignore_ascii_case(content_type(streams, is_json));
         let json = is_declared(true).then(|| Json::of(path, headers.contains_key(VERSION))).flatten();

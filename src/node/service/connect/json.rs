@@ -13,6 +13,7 @@ use std::sync::OnceLock;
 
 use bytes::Bytes;
 use dancu_messages::api;
+use dancu_methods::Method;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Rejection};
 use dancu_proto::{is_json_within_limits, too_many_parts};
@@ -22,7 +23,6 @@ use tonic::Status;
 
 use self::invalid_items::InvalidItems;
 use super::canonical;
-use crate::service::dispatch::VERIFY_STREAM;
 use crate::service::status;
 
 /// The path of an unknown field comes from the request, and a status repeats it several times.
@@ -54,7 +54,8 @@ impl Json {
             Some(messages) => Dialect::Dancu(messages).into(),
             None => Dialect::Canonical.into(),
         };
-        let invalid_items = path.ends_with(VERIFY_STREAM).then(InvalidItems::default);
+        let invalid_items =
+            (Method::from_path(path) == Some(Method::VerificationVerifyStream)).then(InvalidItems::default);
         Some(Self { method, dancu, dialect, invalid_items })
     }
 

@@ -51,7 +51,7 @@ use tonic::body::Body;
 
 use self::body::SharedBody;
 use self::codec::Codec;
-use super::dispatch::{self, ConnectionContext, Dispatcher};
+use super::dispatch::{ConnectionContext, Dispatcher};
 use super::status;
 use dancu_store::receipt::KEYS_PATH;
 
@@ -115,7 +115,7 @@ async fn route(
         },
         "/openapi.json" | "/descriptors.binpb" | KEYS_PATH => not_allowed("GET, HEAD"),
         _ if request.method() == Method::POST => call(calls, connection, request, arrived).await,
-        _ if dispatch::streams(path).is_some() => not_allowed("POST"),
+        _ if dancu_methods::Method::from_path(path).is_some() => not_allowed("POST"),
         _ => error::refusal(StatusCode::NOT_FOUND, "no such path; GET /openapi.json describes the methods"),
     }
 }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use dancu_messages::Message;
+use dancu_methods::{Method, Role};
 use dancu_proto::error::{reason_name, reject};
 use dancu_proto::registry::{Consistency, ErrorReason, PersonKey, ReadOptions, Rejection, person_key};
 use dancu_runtime::metrics::Metrics;
@@ -31,7 +32,7 @@ use tonic_reflection::pb::v1::server_reflection_response::MessageResponse;
 use tonic_reflection::pb::v1::{ServerReflectionRequest, ServerReflectionResponse};
 use tonic_types::StatusExt;
 
-use super::caller::{Caller, RequiredRole};
+use super::caller::Caller;
 use super::endpoints::reflection;
 use super::read::mode;
 use super::{dispatch, status, transport};
@@ -46,7 +47,7 @@ impl dispatch::Gatekeeper for Open {
         None
     }
 
-    fn serves(&self, _: RequiredRole, _: &HeaderMap) -> Result<(), Status> {
+    fn serves(&self, _: Role, _: &HeaderMap) -> Result<(), Status> {
         Ok(())
     }
 
@@ -62,13 +63,13 @@ impl dispatch::Gatekeeper for Open {
         Ok(())
     }
 
-    fn add_response_headers(&self, _: Option<RequiredRole>, _: &mut HeaderMap) {}
+    fn add_response_headers(&self, _: Option<Role>, _: &mut HeaderMap) {}
 
     fn receipt_keys(&self) -> BoxFuture<'_, Result<KeySet, Status>> {
         Box::pin(async { Err(status::receipt_unavailable()) })
     }
 
-    fn refused(&self, _: &'static str, _: &dispatch::ConnectionContext, _: &Status) {}
+    fn refused(&self, _: Method, _: &dispatch::ConnectionContext, _: &Status) {}
 }
 
 #[test]

@@ -23,13 +23,6 @@ audit-column-people = people
 
 audit-refused = refused: { $reason }
 audit-withheld = withheld from the person until { $date }
-audit-saw-record = the whole record
-audit-saw-history = the whole record with its history
-audit-saw-credentials = documents
-audit-saw-eid = electronic identity account
-audit-saw-consents = consents
-audit-saw-news = standing and life events
 audit-subscription = { $agency } is told of events in this person's life for the purpose { $purpose }, from { $from } to { $until }
-audit-saw-accesses = who has seen the record
 audit-checked-write = checked a change ({ $operation }) without making it
 audit-via-gateway = { $caller } via gateway { $gateway }

@@ -20,13 +20,6 @@ audit-column-people = số người
 
 audit-refused = đã từ chối: { $reason }
 audit-withheld = chưa được cho công dân biết đến { $date }
-audit-saw-record = toàn bộ hồ sơ
-audit-saw-history = toàn bộ hồ sơ và lịch sử thay đổi
-audit-saw-credentials = giấy tờ
-audit-saw-eid = tài khoản định danh điện tử
-audit-saw-consents = các sự đồng ý
-audit-saw-news = tình trạng và các sự kiện
 audit-subscription = { $agency } được báo về các sự kiện của người này cho mục đích { $purpose }, từ { $from } đến { $until }
-audit-saw-accesses = danh sách những ai đã tra cứu hồ sơ
 audit-checked-write = kiểm tra thử một thay đổi ({ $operation }), không ghi vào hồ sơ
 audit-via-gateway = { $caller } qua cổng { $gateway }

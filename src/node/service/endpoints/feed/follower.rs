@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use dancu_methods::Method;
 use dancu_proto::registry::{FeedCursor, FeedFollower, FollowRequest, FollowResponse};
 use dancu_runtime::machine::now_ms;
 use dancu_runtime::metrics::{FeedLabels, Metrics};
@@ -22,7 +23,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use tonic::Status;
 
 use super::message;
-use crate::service::dispatch::{CallTimer, ConnectionContext, FOLLOW};
+use crate::service::dispatch::{CallTimer, ConnectionContext};
 use crate::service::{Shared, status};
 
 /// The longest wait for a change. A consumer receives a message at least once a second, and this leaves time to build it.
@@ -180,7 +181,9 @@ impl Follower {
 
     async fn made(&self) -> Result<FollowResponse, Status> {
         let (connection, request) = (self.connection.clone(), self.request.clone());
-        let made = self.shared.lookup_part(FOLLOW, connection, request, message::next);
-        CallTimer::measure_part(&self.shared.metrics, FOLLOW, made).await.map(|(message, _)| message)
+        let made = self.shared.lookup_part(Method::ChangeFeedFollow, connection, request, message::next);
+        CallTimer::measure_part(&self.shared.metrics, Method::ChangeFeedFollow, made)
+            .await
+            .map(|(message, _)| message)
     }
 }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use dancu_domain::validate;
 use dancu_messages::api;
+use dancu_methods::Method;
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::{
     Atomicity, CreatePerson, ImportReject, ImportRequest, ImportResponse, Person, RequestContext,
@@ -24,7 +25,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tonic::{Status, Streaming};
 use tracing::{Instrument, Span};
 
-use crate::service::dispatch::{CallTimer, ConnectionContext, IMPORT};
+use crate::service::dispatch::{CallTimer, ConnectionContext};
 use crate::service::{Shared, deadline, status, write};
 
 /// The maximum number of chunks in flight on one stream.
@@ -114,7 +115,9 @@ fn import_context(
     validate::context_for_import(&context)?;
     let is_own = connection.caller.agency(&context).map(drop);
     let identified = is_own.and_then(|()| shared.identify_officer(connection, &mut context));
-    identified.inspect_err(|why| shared.record_mismatch(IMPORT, connection, &context, why))?;
+    identified.inspect_err(|why| {
+        shared.record_mismatch(Method::PopulationRegistryImport, connection, &context, why);
+    })?;
     Ok(context)
 }
 
@@ -130,14 +133,14 @@ struct Chunk {
 impl Chunk {
     async fn run(self) -> Result<ImportResponse, Status> {
         let metrics = self.shared.metrics.clone();
-        CallTimer::measure_part(&metrics, IMPORT, self.apply()).await
+        CallTimer::measure_part(&metrics, Method::PopulationRegistryImport, self.apply()).await
     }
 
     /// Leaves validation of the people to the state machine, which rejects them individually. One bad record therefore does not
     /// block the others, and a retry sends the same command.
     async fn apply(self) -> Result<ImportResponse, Status> {
         let deadline = deadline::after_ms(0, &self.shared.limits);
-        let call = self.shared.admit_bulk(self.connection, IMPORT, deadline)?;
+        let call = self.shared.admit_bulk(self.connection, Method::PopulationRegistryImport, deadline)?;
         let create = |person| Op::Create(CreatePerson { person: Some(person), accept_existing: true }.into());
         let writes = self.persons.into_iter().map(|person| Write { write: Some(create(person)) }).collect();
         let set = WriteSet { writes, atomicity: Atomicity::Each.into() };

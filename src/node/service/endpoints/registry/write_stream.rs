@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use dancu_methods::Method;
 use dancu_proto::registry::streamed_write_result::Result as Answer;
 use dancu_proto::registry::{
     StreamedWrite, StreamedWriteResult, Write, WriteResponse, WriteStreamRequest, WriteStreamResponse,
@@ -17,7 +18,7 @@ use tokio::time::Instant;
 use tonic::{Status, Streaming};
 use tracing::{Instrument, Span};
 
-use crate::service::dispatch::{self, CallTimer, ConnectionContext, WRITE_STREAM};
+use crate::service::dispatch::{self, CallTimer, ConnectionContext};
 use crate::service::status::{required, within_stream};
 use crate::service::{Shared, deadline, write};
 
@@ -62,7 +63,8 @@ async fn answer(
     // Boxed, because each level of futures would otherwise hold its own copy of this one.
     let applying = Box::pin(apply(&shared, connection, deadline, asked));
     let (result, status_details) =
-        match CallTimer::measure_part(&shared.metrics, WRITE_STREAM, applying).await {
+        match CallTimer::measure_part(&shared.metrics, Method::PopulationRegistryWriteStream, applying).await
+        {
             Ok(response) => (Answer::Response(response), Vec::new()),
             Err(status) => (Answer::Error(within_stream(&status)), status.details().to_vec()),
         };
@@ -75,7 +77,7 @@ async fn apply(
     deadline: Instant,
     asked: StreamedWrite,
 ) -> Result<WriteResponse, Status> {
-    let call = shared.admit_bulk(connection, WRITE_STREAM, deadline)?;
+    let call = shared.admit_bulk(connection, Method::PopulationRegistryWriteStream, deadline)?;
     let kind = |write: Option<Write>| required(write.and_then(|write| write.write), "write");
     write::one(&call, asked.context, asked.write, kind)?.await
 }

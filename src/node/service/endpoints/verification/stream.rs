@@ -13,6 +13,7 @@
 use std::pin::pin;
 use std::sync::Arc;
 
+use dancu_methods::Method;
 use dancu_proto::registry::verify_stream_response::Result as Answer;
 use dancu_proto::registry::{VerifyResponse, VerifyStreamRequest, VerifyStreamResponse};
 use futures::stream::{self, BoxStream, StreamExt};
@@ -22,7 +23,7 @@ use tonic::{Status, Streaming};
 use tracing::{Instrument, Span};
 
 use super::claims;
-use crate::service::dispatch::{self, CallTimer, ConnectionContext, VERIFY_STREAM};
+use crate::service::dispatch::{self, CallTimer, ConnectionContext};
 use crate::service::endpoints::receipts;
 use crate::service::lookup::Lookup;
 use crate::service::{Shared, status};
@@ -89,8 +90,12 @@ async fn answer(
     request: VerifyStreamRequest,
 ) -> VerifyStreamResponse {
     let sequence = request.sequence;
-    let answer =
-        CallTimer::measure_part(&shared.metrics, VERIFY_STREAM, one(shared, connection, request)).await;
+    let answer = CallTimer::measure_part(
+        &shared.metrics,
+        Method::VerificationVerifyStream,
+        one(shared, connection, request),
+    )
+    .await;
     // A request's error is sent as a message, because a gRPC status would end the stream.
     let result = answer.map_or_else(|status| Answer::Error(status::within_stream(&status)), Answer::Response);
     VerifyStreamResponse { sequence, result: Some(result) }
@@ -104,6 +109,7 @@ async fn one(
     let serve = async |call: &Lookup, asked: VerifyStreamRequest| {
         receipts::serve(call, status::required(asked.request, "request")?, claims::verify).await
     };
-    let (pending, position) = shared.lookup_part(VERIFY_STREAM, connection, request, serve).await?;
+    let (pending, position) =
+        shared.lookup_part(Method::VerificationVerifyStream, connection, request, serve).await?;
     pending.finish(position)
 }

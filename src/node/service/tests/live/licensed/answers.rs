@@ -4,6 +4,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
+use dancu_methods::Method;
 use dancu_proto::registry::WriteStreamResponse;
 use dancu_proto::registry::streamed_write_result::Result as Answer;
 use prost::Message as _;
@@ -13,7 +14,6 @@ use tonic_types::StatusExt as _;
 
 use super::questions::{CHECK_WRITE, SUBMIT};
 use super::types::Types;
-use crate::service::dispatch::WRITE_STREAM;
 
 /// Response fields that differ between any two registries: names, tokens, log positions and salted hashes.
 const OWN: [&str; 13] = [
@@ -56,7 +56,7 @@ pub fn normalized(
 
 /// Converts the error of a streamed write to its status, whose encoded details have no fixed order.
 fn as_unary(method: &str, answer: Option<Bytes>) -> Result<Option<Bytes>, Status> {
-    if let Some(answer) = answer.clone().filter(|_| method == WRITE_STREAM)
+    if let Some(answer) = answer.clone().filter(|_| method == Method::PopulationRegistryWriteStream.name())
         && let [result] = &WriteStreamResponse::decode(answer).unwrap().results[..]
         && let Some(Answer::Error(error)) = &result.result
     {

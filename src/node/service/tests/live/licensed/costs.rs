@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use dancu_domain::policy::PolicyKey;
+use dancu_methods::Method;
 use dancu_proto::registry::verification_server::Verification as _;
 use dancu_proto::registry::{PatchPerson, StreamedWrite, WriteStreamRequest};
 use dancu_proto::store::policy_row::Row;
@@ -221,7 +222,7 @@ async fn audit_log_does_not_wait_for_a_call_that_commits() {
     let (server, limits) = (Server::ready(LimitsConfig::default()).await, LimitsConfig::default());
     let shared = Shared::new(server.node.clone(), &limits, server.metrics.clone(), &CancellationToken::new());
     let connection = ConnectionContext::new(Caller::Known(Principal::agency(AGENCY)), Arc::default());
-    let call = shared.admit_part(Arc::new(connection), "Verification/VerifyStream").await.unwrap();
+    let call = shared.admit_part(Arc::new(connection), Method::VerificationVerifyStream).await.unwrap();
     let announced = || server.node.audit().unwrap().log().unwrap().announced();
     let limited = Arc::new(Agency { calls_per_day: 1000, ..agency() });
     for commit in [
@@ -246,7 +247,8 @@ async fn concurrent_mismatches_share_a_command_and_keep_their_own_budgets() {
     PolicyClient::new(server.channel.clone()).put_agency(put).await.unwrap();
     let shared = Shared::new(server.node.clone(), &limits, server.metrics.clone(), &CancellationToken::new());
     let connection = ConnectionContext::new(Caller::Known(Principal::agency(AGENCY)), Arc::default());
-    let call = Arc::new(shared.admit_part(Arc::new(connection), "Verification/VerifyStream").await.unwrap());
+    let call =
+        Arc::new(shared.admit_part(Arc::new(connection), Method::VerificationVerifyStream).await.unwrap());
     let guess = async |person_uid, claims: std::ops::Range<u64>| {
         let people = vec![dancu_proto::store::Guesses { person_uid, claims: claims.collect() }];
         let charged = call.commit_guesses(bank.clone(), people).await.unwrap();
@@ -294,8 +296,11 @@ async fn search_stops_reading_at_its_deadline() {
             name: "Nguyễn Thị Thúy".to_owned(), unit: home(2_100), ..Default::default()
         };
     let search = endpoints::registry::find::Search::of(&request, None, 20, usize::MAX);
-    let pages =
-        shared.lookup_part("PopulationRegistry/FindPersons", Arc::new(connection), (), async |call, ()| {
+    let pages = shared.lookup_part(
+        Method::PopulationRegistryFindPersons,
+        Arc::new(connection),
+        (),
+        async |call, ()| {
             call.identify_reader(None)?;
             let (view, now) = (call.read(None, |_| Ok(())).await?, tokio::time::Instant::now());
             let late = search.page(&view, None, now)?;
@@ -305,7 +310,8 @@ async fn search_stops_reading_at_its_deadline() {
                 late,
             ];
             Ok(pages.map(|(hits, next)| (hits.len(), next.is_some())))
-        });
+        },
+    );
     assert_eq!(pages.await.unwrap().0, [(1, false), (1, false), (0, true)]);
     drop(shared);
     server.shutdown().await;
