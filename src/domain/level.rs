@@ -79,6 +79,7 @@ use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::{Command, PutPolicyItem, Reply, reply};
 
 use super::editions::needs_version_4;
+use super::event_kind::EventKind;
 use super::policy::refusal::named;
 
 /// The lowest cluster version that this build supports.
@@ -86,6 +87,9 @@ pub const LOWEST: u32 = 0;
 
 /// The highest cluster version that this build supports.
 pub const HIGHEST: u32 = 6;
+
+/// From this cluster version on, deaths, marriages and merges can be annulled, and personal ids revived.
+pub(crate) const ANNULMENTS: u32 = 1;
 
 /// From this cluster version on, the log contains the rows that the leader decided.
 pub const CHANGES: u32 = 2;
@@ -245,36 +249,23 @@ fn of_write(write: &Write) -> u32 {
         of_credential_type(credential.r#type).max(needed_if(is_replacement, VERSION_4))
     };
     let keys = named(write).into_iter().map(|(_, key)| of_key(Some(&key)));
-    let is_new_event = matches!(&write.write, Some(Kind::Event(event)) if needs_facts(event));
     let rest = [
-        needed_if(is_annulment(write), 1),
+        EventKind::of_write(write).map_or(LOWEST, |kind| kind.cluster_version),
         needed_if(needs_version_4(write), VERSION_4),
-        needed_if(is_new_event, FACTS),
         needed_if(matches!(&write.write, Some(Kind::Event(event)) if needs_version_6(event)), VERSION_6),
     ];
     keys.chain(credentials_in(write).iter().map(of_credential)).chain(rest).max().unwrap_or_default()
 }
 
-/// Whether a write annuls an event or revives an id. Builds of the first release do not know these writes.
+/// Whether a write is one of the annulments that cluster version 1 added. Builds of the first release do not know these writes.
 #[doc(hidden)]
 pub fn is_annulment(write: &Write) -> bool {
-    use Life::{AnnulDeath, AnnulMarriage, AnnulMerge, RevivePersonalId};
-    let Some(Kind::Event(event)) = &write.write else { return false };
-    matches!(event.event, Some(AnnulDeath(_) | AnnulMarriage(_) | AnnulMerge(_) | RevivePersonalId(_)))
+    EventKind::of_write(write).is_some_and(|kind| kind.cluster_version == ANNULMENTS)
 }
 
-/// Whether an event is of a kind that needs facts.
-pub(crate) fn needs_facts(event: &Event) -> bool {
-    use Life::{AnnulFact, Deregistration, NationalityChange, Recognition, SpouseDeath};
-    matches!(
-        event.event,
-        Some(AnnulFact(_) | Recognition(_) | NationalityChange(_) | Deregistration(_) | SpouseDeath(_))
-    )
-}
-
+/// Whether an event has a field that cluster version 6 added to its kind.
 fn needs_version_6(event: &Event) -> bool {
-    event.corrects != 0
-        || matches!(event.event, Some(Life::SpouseDeath(_) | Life::Adoption(Adoption { on: Some(_), .. })))
+    event.corrects != 0 || matches!(event.event, Some(Life::Adoption(Adoption { on: Some(_), .. })))
 }
 
 /// The credentials whose content a write carries.

@@ -46,6 +46,7 @@
 //! | [`text`] | NFC, the characters allowed in a name, and keys of the name index |
 //! | [`validate`] | checks every limit that the comments in the .proto files state |
 //! | [`command`] | evaluates commands: computes the rows to write and the reply |
+//! | [`event_kind`] | the descriptor of each kind of life event |
 //! | [`facts`] | the dated facts from which a record is computed |
 //! | [`consistency`] | invariants between records |
 //! | [`law`] | the legal rules that the registry assumes, with their sources |
@@ -83,6 +84,8 @@ pub mod credential;
 mod data;
 pub mod date;
 pub mod editions;
+#[doc(hidden)]
+pub mod event_kind;
 #[doc(hidden)]
 pub mod facts;
 pub mod feed;

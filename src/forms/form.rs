@@ -1,5 +1,6 @@
 //! Builds the console's form for each kind of event, in the user's language, and validates submitted forms.
 
+use dancu_proto::registry::WriteKind;
 use dancu_ui::language::{Message, Text, localize, tr};
 use dancu_ui::words;
 use serde_json::Value;
@@ -97,9 +98,13 @@ impl Form {
     }
 
     fn new(of: &'static Kind) -> Self {
-        let fields =
-            of.parts.iter().map(|part| Field::new(part, WITH_OUTSIDERS.contains(&of.name))).collect();
+        let fields = of.parts.iter().map(|part| Field::new(part, admits_outsiders(of))).collect();
         Self { kind: of.name.to_owned(), title: tr(of.about).to_owned(), fields, of }
+    }
+
+    /// The definition from which the form was built.
+    pub fn definition(&self) -> &'static Kind {
+        self.of
     }
 
     pub fn field(&self, name: &str) -> Option<&Field> {
@@ -242,18 +247,11 @@ impl Part {
     }
 }
 
-/// The events in which a commune can name a person from elsewhere.
-const WITH_OUTSIDERS: [&str; 9] = [
-    "birth",
-    "marriage",
-    "divorce",
-    "adoption",
-    "recognize",
-    "move",
-    "annul-marriage",
-    "annul-divorce",
-    "annul-parent",
-];
+/// Whether a commune can name a person from elsewhere in a form, by adding the name and the birth date to the number.
+fn admits_outsiders(kind: &Kind) -> bool {
+    let people = kind.parts.iter().filter(|part| part.value.input == Input::Person).count();
+    kind.events().iter().any(|event| (event.is_joint && people > 1) || event.write == WriteKind::Move)
+}
 
 impl Field {
     fn new(part: &Part, admits_outsiders: bool) -> Self {
@@ -300,6 +298,26 @@ mod tests {
     use dancu_proto::registry::event::Event as Life;
 
     use super::*;
+
+    #[test]
+    fn every_event_has_a_form() {
+        use dancu_ui::json::Fields as _;
+
+        let events = dancu_proto::registry::Event::MESSAGE.fields.iter().map(|field| field.name);
+        for event in events.filter(|name| !["source", "parties", "corrects"].contains(name)) {
+            assert!(KINDS.iter().any(|kind| kind.place == format!("event.{event}")), "{event}");
+        }
+    }
+
+    #[test]
+    fn joint_acts_and_moves_admit_outsiders() {
+        let names: Vec<_> =
+            KINDS.iter().filter(|kind| admits_outsiders(kind)).map(|kind| kind.name).collect();
+        assert_eq!(
+            names.join(" "),
+            "birth marriage divorce adoption move recognize annul-marriage annul-divorce annul-parent"
+        );
+    }
 
     fn entries(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
         pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()

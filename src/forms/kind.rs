@@ -1,7 +1,9 @@
 //! The types that define a kind of event ([`Kind`]) and its input fields ([`Part`]), and the conversion of entered values to a
 //! [`Change`].
 
+use dancu_domain::event_kind::EventKind;
 use dancu_lists::import::FieldPath;
+use dancu_proto::registry::{Doubt, Operation};
 use dancu_ui::failure::malformed_message;
 use dancu_ui::json;
 use dancu_ui::language::{Message, Text};
@@ -19,11 +21,35 @@ pub struct Kind {
     pub about: Text,
     /// Its path in the JSON form of a [`Change`].
     pub place: &'static str,
+    /// What it sends to the registry.
+    pub sends: Sends,
     /// The names of parts of which at least one is required; empty for most kinds.
     pub any_of: &'static [&'static str],
     /// Its parts, in the order of the help and the form.
     pub parts: &'static [Part],
 }
+
+/// What a form sends to the registry.
+pub enum Sends {
+    /// An event of one of these kinds.
+    Event(&'static [&'static EventKind]),
+    /// A write that is not an event.
+    Write { operation: Operation, warnings: &'static [Doubt] },
+}
+
+/// The warnings of a merge. The surviving record takes over the duplicate's parents and children.
+pub(crate) const MERGE_WARNINGS: &[Doubt] = &[
+    Doubt::BirthDate,
+    Doubt::Gender,
+    Doubt::Name,
+    Doubt::ParentAge,
+    Doubt::EventDate,
+    Doubt::ValuesDropped,
+    Doubt::MaritalStatusDropped,
+    Doubt::NationalityDropped,
+    Doubt::EndsMarriage,
+    Doubt::OlderThanRecord,
+];
 
 /// One input of an event: an option on the command line, and a field in the console's form.
 pub struct Part {
@@ -93,6 +119,37 @@ pub struct Conflict {
 pub type Values = Vec<(&'static Part, Value)>;
 
 impl Kind {
+    /// The kinds of event that it can send; none if it sends another write.
+    pub fn events(&self) -> &'static [&'static EventKind] {
+        match self.sends {
+            Sends::Event(events) => events,
+            Sends::Write { .. } => &[],
+        }
+    }
+
+    /// The operations of which a user needs at least one.
+    pub fn operations(&self) -> Vec<Operation> {
+        match self.sends {
+            Sends::Event(events) => events.iter().filter_map(|event| event.operation).collect(),
+            Sends::Write { operation, .. } => vec![operation],
+        }
+    }
+
+    /// The plausibility warnings that it can raise, each once.
+    pub fn warnings(&self) -> Vec<Doubt> {
+        if let Sends::Write { warnings, .. } = self.sends {
+            return warnings.to_vec();
+        }
+
+        let mut warnings = Vec::new();
+        for warning in self.events().iter().flat_map(|event| event.warnings) {
+            if !warnings.contains(warning) {
+                warnings.push(*warning);
+            }
+        }
+        warnings
+    }
+
     /// Builds the change from the parsed values.
     ///
     /// # Errors

@@ -1,8 +1,11 @@
 //! The table of all kinds of life events and their input fields (`Part` in the code). Each input field appears both as a
 //! command-line option of `dancu event` and as a field in the web console's form.
 
+use dancu_domain::event_kind::EventKind;
+use dancu_proto::registry::Operation;
+
 use super::kind::Rule::{Free, Needed, Unless, Usual, With, Without};
-use super::kind::{Kind, hinted, part};
+use super::kind::{Kind, MERGE_WARNINGS, Sends, hinted, part};
 use super::parts::{
     CHILD, CORRECTS, DECISION, FATHER, ID, MAN, MOTHER, NEW_ID, NEW_ROLE, ON, REASON, SOURCE, STAYS_OUT,
     WOMAN, document,
@@ -19,6 +22,7 @@ pub const KINDS: &[Kind] = &[
         name: "birth",
         about: m::BIRTH_TITLE,
         place: "event.birth",
+        sends: Sends::Event(&[&EventKind::BIRTH]),
         any_of: &[],
         parts: &[
             hinted(
@@ -75,6 +79,7 @@ pub const KINDS: &[Kind] = &[
         name: "death",
         about: m::DEATH_TITLE,
         place: "event.death",
+        sends: Sends::Event(&[&EventKind::DEATH]),
         any_of: &[],
         parts: &[
             part("id", "person", PERSON, Needed, (m::DEATH_ID_HELP, m::DEATH_ID_LABEL)),
@@ -88,6 +93,7 @@ pub const KINDS: &[Kind] = &[
         name: "marriage",
         about: m::MARRIAGE_TITLE,
         place: "event.marriage",
+        sends: Sends::Event(&[&EventKind::MARRIAGE, &EventKind::MARRIAGE_TO_UNREGISTERED]),
         any_of: &[],
         parts: &[
             part(
@@ -127,6 +133,7 @@ pub const KINDS: &[Kind] = &[
         name: "divorce",
         about: m::DIVORCE_TITLE,
         place: "event.divorce",
+        sends: Sends::Event(&[&EventKind::DIVORCE]),
         any_of: &[],
         parts: &[
             part("one", "one", PERSON, Unless(&["other"]), (m::DIVORCE_ONE_HELP, m::DIVORCE_ONE_LABEL)),
@@ -140,6 +147,7 @@ pub const KINDS: &[Kind] = &[
         name: "widow",
         about: m::WIDOW_TITLE,
         place: "event.spouse_death",
+        sends: Sends::Event(&[&EventKind::SPOUSE_DEATH]),
         any_of: &[],
         parts: &[ID, ON, SOURCE, CORRECTS],
     },
@@ -147,6 +155,7 @@ pub const KINDS: &[Kind] = &[
         name: "adoption",
         about: m::ADOPTION_TITLE,
         place: "event.adoption",
+        sends: Sends::Event(&[&EventKind::ADOPTION]),
         any_of: &["mother", "father"],
         parts: &[
             part("child", "child", PERSON, Needed, (m::ADOPTION_CHILD_HELP, m::ADOPTION_CHILD_LABEL)),
@@ -161,6 +170,7 @@ pub const KINDS: &[Kind] = &[
         name: "move",
         about: m::MOVE_TITLE,
         place: "event.move",
+        sends: Sends::Event(&[&EventKind::MOVE, &EventKind::DATED_PERMANENT_MOVE, &EventKind::CURRENT_MOVE]),
         any_of: &[],
         parts: &[
             part("id", "movers[].person", PERSON, Needed, (m::MOVE_ID_HELP, m::MOVE_ID_LABEL)),
@@ -196,6 +206,7 @@ pub const KINDS: &[Kind] = &[
         name: "correct",
         about: m::CORRECT_TITLE,
         place: "event.correction",
+        sends: Sends::Event(&[&EventKind::CORRECTION]),
         any_of: &["name", "gender", "born"],
         parts: &[
             part("id", "person", PERSON, Needed, (m::CORRECT_ID_HELP, m::CORRECT_ID_LABEL)),
@@ -216,6 +227,7 @@ pub const KINDS: &[Kind] = &[
         name: "recognize",
         about: m::RECOGNIZE_TITLE,
         place: "event.recognition",
+        sends: Sends::Event(&[&EventKind::RECOGNITION]),
         any_of: &["mother", "father"],
         parts: &[
             part("child", "child", PERSON, Needed, CHILD),
@@ -229,6 +241,7 @@ pub const KINDS: &[Kind] = &[
         name: "nationality",
         about: m::NATIONALITY_TITLE,
         place: "event.nationality_change",
+        sends: Sends::Event(&[&EventKind::NATIONALITY_CHANGE]),
         any_of: &[],
         parts: &[
             ID,
@@ -248,6 +261,7 @@ pub const KINDS: &[Kind] = &[
         name: "deregister",
         about: m::DEREGISTER_TITLE,
         place: "event.deregistration",
+        sends: Sends::Event(&[&EventKind::DEREGISTRATION]),
         any_of: &[],
         parts: &[
             ID,
@@ -273,6 +287,7 @@ pub const KINDS: &[Kind] = &[
         name: "number",
         about: m::NUMBER_TITLE,
         place: "number",
+        sends: Sends::Write { operation: Operation::PersonalId, warnings: &[] },
         any_of: &[],
         parts: &[
             part("id", "person", PERSON, Needed, (m::NUMBER_ID_HELP, m::NUMBER_ID_LABEL)),
@@ -289,6 +304,7 @@ pub const KINDS: &[Kind] = &[
         name: "contact",
         about: m::CONTACT_TITLE,
         place: "contacts",
+        sends: Sends::Write { operation: Operation::Patch, warnings: &[] },
         any_of: &["phone", "email"],
         parts: &[
             part("id", "person", PERSON, Needed, (m::CONTACT_ID_HELP, m::CONTACT_ID_LABEL)),
@@ -312,6 +328,7 @@ pub const KINDS: &[Kind] = &[
         name: "merge",
         about: m::MERGE_TITLE,
         place: "merge",
+        sends: Sends::Write { operation: Operation::Merge, warnings: MERGE_WARNINGS },
         any_of: &[],
         parts: &[
             part("keep", "survivor", PERSON, Needed, (m::MERGE_KEEP_HELP, m::MERGE_KEEP_LABEL)),
@@ -328,6 +345,7 @@ pub const KINDS: &[Kind] = &[
         name: "annul-death",
         about: m::ANNUL_DEATH_TITLE,
         place: "event.annul_death",
+        sends: Sends::Event(&[&EventKind::ANNUL_DEATH]),
         any_of: &[],
         parts: &[
             part("id", "person", PERSON, Needed, (m::ANNUL_DEATH_ID_HELP, m::ANNUL_DEATH_ID_LABEL)),
@@ -348,6 +366,7 @@ pub const KINDS: &[Kind] = &[
         name: "annul-marriage",
         about: m::ANNUL_MARRIAGE_TITLE,
         place: "event.annul_marriage",
+        sends: Sends::Event(&[&EventKind::ANNUL_MARRIAGE]),
         any_of: &[],
         parts: &[
             part("one", "one", PERSON, Unless(&["other"]), MAN),
@@ -360,6 +379,7 @@ pub const KINDS: &[Kind] = &[
         name: "annul-divorce",
         about: m::ANNUL_DIVORCE_TITLE,
         place: "event.annul_fact",
+        sends: Sends::Event(&[&EventKind::ANNUL_MARRIAGE_FACT]),
         any_of: &[],
         parts: &[
             part("one", "person", PERSON, Unless(&["other"]), MAN),
@@ -372,6 +392,7 @@ pub const KINDS: &[Kind] = &[
         name: "annul-move",
         about: m::ANNUL_MOVE_TITLE,
         place: "event.annul_fact",
+        sends: Sends::Event(&[&EventKind::ANNUL_RESIDENCE_FACT]),
         any_of: &[],
         parts: &[
             ID,
@@ -392,6 +413,7 @@ pub const KINDS: &[Kind] = &[
         name: "annul-parent",
         about: m::ANNUL_PARENT_TITLE,
         place: "event.annul_fact",
+        sends: Sends::Event(&[&EventKind::ANNUL_PARENTAGE_FACT]),
         any_of: &["mother", "father"],
         parts: &[
             part("child", "person", PERSON, Needed, CHILD),
@@ -405,6 +427,13 @@ pub const KINDS: &[Kind] = &[
         name: "annul-fact",
         about: m::ANNUL_FACT_TITLE,
         place: "event.annul_fact",
+        sends: Sends::Event(&[
+            &EventKind::ANNUL_MARRIAGE_FACT,
+            &EventKind::ANNUL_PARENTAGE_FACT,
+            &EventKind::ANNUL_RESIDENCE_FACT,
+            &EventKind::ANNUL_DEATH_FACT,
+            &EventKind::ANNUL_ATTRIBUTE_FACT,
+        ]),
         any_of: &[],
         parts: &[
             ID,
@@ -426,6 +455,7 @@ pub const KINDS: &[Kind] = &[
         name: "annul-merge",
         about: m::ANNUL_MERGE_TITLE,
         place: "event.annul_merge",
+        sends: Sends::Event(&[&EventKind::ANNUL_MERGE]),
         any_of: &[],
         parts: &[
             part(
@@ -445,6 +475,7 @@ pub const KINDS: &[Kind] = &[
         name: "revive-number",
         about: m::REVIVE_NUMBER_TITLE,
         place: "event.revive_personal_id",
+        sends: Sends::Event(&[&EventKind::REVIVE_PERSONAL_ID]),
         any_of: &[],
         parts: &[
             hinted(

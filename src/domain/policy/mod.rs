@@ -52,7 +52,7 @@ pub mod officers;
 pub(crate) mod outsiders;
 pub mod papers;
 pub mod refusal;
-mod rejection_fields;
+pub(crate) mod rejection_fields;
 #[cfg(test)]
 mod tests;
 mod token;

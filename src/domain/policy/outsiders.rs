@@ -15,6 +15,7 @@ use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{Party, PersonKey, Write};
 
 use super::Licence;
+use crate::event_kind::EventKind;
 
 pub(crate) fn event_of(write: &Write) -> Option<&Life> {
     if let Some(Kind::Event(event)) = &write.write { event.event.as_ref() } else { None }
@@ -26,24 +27,12 @@ pub(crate) fn moves_in(write: &Write, licence: &Licence) -> bool {
 }
 
 pub(crate) fn annuls_act(write: &Write) -> bool {
-    matches!(event_of(write), Some(Life::AnnulDeath(_) | Life::AnnulMarriage(_) | Life::AnnulFact(_)))
+    EventKind::of_write(write).is_some_and(|kind| kind.annuls_act)
 }
 
 /// Whether a write is one act of several people, in which only one needs to be a resident.
 pub(crate) fn is_joint(write: &Write) -> bool {
-    use Life::{Adoption, AnnulFact, AnnulMarriage, Birth, Divorce, Marriage, Recognition};
-    matches!(
-        event_of(write),
-        Some(
-            Birth(_)
-                | Marriage(_)
-                | Divorce(_)
-                | Adoption(_)
-                | Recognition(_)
-                | AnnulMarriage(_)
-                | AnnulFact(_)
-        )
-    )
+    EventKind::of_write(write).is_some_and(|kind| kind.is_joint)
 }
 
 /// The names and birth dates that a write gives with its numbers.

@@ -44,8 +44,8 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    CredentialKey, Doubt, ErrorReason, Event, HouseholdRole, PartialDate, Person, PersonField as F,
-    PersonKey, Rejection, ResidenceKind, Write, WriteOutcome,
+    CredentialKey, Doubt, ErrorReason, HouseholdRole, PartialDate, Person, PersonField as F, PersonKey,
+    Rejection, Write, WriteOutcome,
 };
 use prost::Message;
 
@@ -54,7 +54,7 @@ use super::outsiders::{annuls_act, identifies, moves_in, parties};
 use super::rejection_fields::rejection_fields;
 use super::writes::added;
 use crate::credential::is_certificate;
-use crate::validate;
+use crate::{event_kind, validate};
 
 /// The lookups whose results anyone who may send a write is allowed to learn.
 pub trait Directory {
@@ -410,60 +410,8 @@ pub fn named(write: &Write) -> Vec<(String, PersonKey)> {
                 vec![("status.credential", held(paper.r#type, &paper.number))]
             }
         },
-        Some(Kind::Event(event)) => return named_in_event(event),
+        Some(Kind::Event(event)) => return event.event.as_ref().map(event_kind::people).unwrap_or_default(),
     };
-    given(keys)
-}
-
-pub(crate) fn named_in_event(event: &Event) -> Vec<(String, PersonKey)> {
-    let keys = match &event.event {
-        None => Vec::new(),
-        Some(Life::Birth(it)) => {
-            vec![("birth.mother", it.mother.clone()), ("birth.father", it.father.clone())]
-        }
-        Some(Life::Death(it)) => vec![("death.person", it.person.clone())],
-        Some(Life::SpouseDeath(it)) => vec![("spouse_death.person", it.person.clone())],
-        Some(Life::Marriage(it)) => {
-            vec![("marriage.one", it.one.clone()), ("marriage.other", it.other.clone())]
-        }
-        Some(Life::Divorce(it)) => {
-            vec![("divorce.one", it.one.clone()), ("divorce.other", it.other.clone())]
-        }
-        Some(Life::Move(it)) => {
-            let mover = |(i, mover): (usize, &dancu_proto::registry::Mover)| {
-                Some((format!("move.movers[{i}].person"), mover.person.clone()?))
-            };
-            return it.movers.iter().enumerate().filter_map(mover).collect();
-        }
-        Some(Life::Correction(it)) => vec![("correction.person", it.person.clone())],
-        Some(Life::Adoption(it)) => vec![
-            ("adoption.child", it.child.clone()),
-            ("adoption.mother", it.mother.clone()),
-            ("adoption.father", it.father.clone()),
-        ],
-        Some(Life::AnnulDeath(it)) => vec![("annul_death.person", it.person.clone())],
-        Some(Life::AnnulMarriage(it)) => {
-            vec![("annul_marriage.one", it.one.clone()), ("annul_marriage.other", it.other.clone())]
-        }
-        Some(Life::AnnulMerge(it)) => vec![("annul_merge.duplicate", it.duplicate.clone())],
-        Some(Life::AnnulFact(it)) => {
-            vec![("annul_fact.person", it.person.clone()), ("annul_fact.relative", it.relative.clone())]
-        }
-        Some(Life::Recognition(it)) => vec![
-            ("recognition.child", it.child.clone()),
-            ("recognition.mother", it.mother.clone()),
-            ("recognition.father", it.father.clone()),
-        ],
-        Some(Life::NationalityChange(it)) => vec![("nationality_change.person", it.person.clone())],
-        Some(Life::Deregistration(it)) => vec![("deregistration.person", it.person.clone())],
-        Some(Life::RevivePersonalId(it)) => {
-            vec![("revive_personal_id.personal_id", Some(Key::PersonalId(it.personal_id.clone()).into()))]
-        }
-    };
-    given(keys)
-}
-
-fn given(keys: Vec<(&str, Option<PersonKey>)>) -> Vec<(String, PersonKey)> {
     keys.into_iter().filter_map(|(field, key)| Some((field.to_owned(), key?))).collect()
 }
 
@@ -522,27 +470,10 @@ fn days(write: &Write) -> Vec<(&'static str, Option<&PartialDate>)> {
                 ),
             ]
         }
-        Some(Kind::Event(event)) => match &event.event {
-            Some(Life::Birth(it)) => {
-                vec![(
-                    "birth.child.birth_date",
-                    it.child.as_ref().and_then(|child| child.birth_date.as_ref()),
-                )]
-            }
-            Some(Life::Death(it)) => vec![("death.on", it.on.as_ref())],
-            Some(Life::SpouseDeath(it)) => vec![("spouse_death.on", it.on.as_ref())],
-            Some(Life::Adoption(it)) => vec![("adoption.on", it.on.as_ref())],
-            Some(Life::Marriage(it)) => vec![("marriage.on", it.on.as_ref())],
-            Some(Life::Divorce(it)) => vec![("divorce.on", it.on.as_ref())],
-            Some(Life::Move(it)) if it.kind() == ResidenceKind::Permanent => {
-                vec![("move.since", it.since.as_ref())]
-            }
-            Some(Life::Recognition(it)) => vec![("recognition.on", it.on.as_ref())],
-            Some(Life::NationalityChange(it)) => vec![("nationality_change.on", it.on.as_ref())],
-            Some(Life::Deregistration(it)) => vec![("deregistration.on", it.on.as_ref())],
-            Some(Life::Correction(it)) => vec![("correction.birth_date", it.birth_date.as_ref())],
-            _ => Vec::new(),
-        },
+        Some(Kind::Event(event)) => {
+            let date = event.event.as_ref().and_then(event_kind::date);
+            date.map(|(field, date)| (field, Some(date))).into_iter().collect()
+        }
         _ => Vec::new(),
     }
 }

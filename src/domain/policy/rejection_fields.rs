@@ -1,21 +1,19 @@
 //! Lists the fields on which the rejection of each kind of write can depend. An agency learns the reason for a rejection only if it
 //! may read all of them; see [`super::refusal`]. A rule that reads another field must add that field here, or apply only to agencies
-//! that may read it.
+//! that may read it. The fields of an event are in its [`EventKind`].
 
 use std::sync::LazyLock;
 
 use dancu_proto::registry::change_credential::Change;
-use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
-use dancu_proto::registry::{
-    ChangeCredential, Event, FactKind, Person, PersonField as F, ResidenceKind, Write,
-};
+use dancu_proto::registry::{ChangeCredential, Person, PersonField as F, Write};
 
 use crate::credential::carries_personal_id;
+use crate::event_kind::EventKind;
 use crate::fields;
 
 /// The fields of a record that the registry's rules read.
-const FIELDS_READ_BY_RULES: &[F] = &[
+pub(crate) const FIELDS_READ_BY_RULES: &[F] = &[
     F::BirthName,
     F::PersonalId,
     F::CancelledPersonalIds,
@@ -38,7 +36,8 @@ static FIELDS_READ_WITH_RESIDENCE: LazyLock<Vec<F>> =
     LazyLock::new(|| [FIELDS_READ_BY_RULES, &[F::PermanentResidence]].concat());
 
 /// The fields on which a personal id depends.
-const PERSONAL_ID_FIELDS: &[F] = &[F::PersonalId, F::CancelledPersonalIds, F::BirthDate, F::Gender];
+pub(crate) const PERSONAL_ID_FIELDS: &[F] =
+    &[F::PersonalId, F::CancelledPersonalIds, F::BirthDate, F::Gender];
 
 /// The fields on which a rejection of this write can depend, apart from whether a record is in use.
 pub(super) fn rejection_fields(write: &Write) -> &'static [F] {
@@ -74,7 +73,7 @@ pub(super) fn rejection_fields(write: &Write) -> &'static [F] {
             F::Credentials,
             F::EidAccount,
         ],
-        Some(Kind::Event(event)) => event_rejection_fields(event),
+        Some(Kind::Event(_)) => EventKind::of_write(write).map_or(&[], |kind| kind.rejection_fields),
         Some(Kind::Create(_)) => &[
             F::BirthName,
             F::PersonalId,
@@ -94,80 +93,4 @@ pub(super) fn rejection_fields(write: &Write) -> &'static [F] {
 
 fn issues_identity_card(change: &ChangeCredential) -> bool {
     matches!(&change.change, Some(Change::Issue(card)) if carries_personal_id(card.r#type()))
-}
-
-/// The fields on which a rejection of a move can depend. Only its annulment reads the first, and only a dated move the second too.
-const MOVE_FIELDS: &[F] = &[
-    F::Relations,
-    F::BirthDate,
-    F::PhysicalStatus,
-    F::PermanentResidence,
-    F::TemporaryResidences,
-    F::ResidenceFileNo,
-    F::HouseholdRole,
-];
-
-/// The fields on which a rejection of this event can depend.
-fn event_rejection_fields(event: &Event) -> &'static [F] {
-    match &event.event {
-        None => &[],
-        // A death is checked against later marriages, children and documents. It also changes the record of a spouse, who may
-        // be identified only by a document.
-        Some(Life::Death(_)) => &[
-            F::BirthName,
-            F::BirthDate,
-            F::PhysicalStatus,
-            F::Relations,
-            F::ResidenceFileNo,
-            F::MaritalStatus,
-            F::Credentials,
-        ],
-        // The name matters because a spouse stated by a document does not prevent a marriage to that same person.
-        Some(Life::Marriage(it)) if it.unregistered.is_none() => {
-            &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations]
-        }
-        Some(Life::Marriage(_)) => {
-            &[F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations, F::MaritalStatus]
-        }
-        Some(Life::Divorce(_) | Life::SpouseDeath(_)) => {
-            &[F::BirthName, F::PhysicalStatus, F::Relations, F::ResidenceFileNo, F::MaritalStatus]
-        }
-        Some(Life::Move(it)) if it.kind() == ResidenceKind::Permanent && it.since.is_some() => {
-            &MOVE_FIELDS[1..]
-        }
-        Some(Life::Move(_)) => &MOVE_FIELDS[2..],
-        Some(Life::NationalityChange(_)) => &[F::BirthDate, F::PhysicalStatus, F::Nationalities],
-        Some(Life::Deregistration(_)) => {
-            &[F::BirthDate, F::PhysicalStatus, F::PermanentResidence, F::ResidenceFileNo, F::HouseholdRole]
-        }
-        Some(Life::AnnulFact(it)) => match it.kind() {
-            FactKind::PermanentResidence | FactKind::TemporaryResidence => MOVE_FIELDS,
-            _ => FIELDS_READ_BY_RULES,
-        },
-        Some(Life::Adoption(_) | Life::Recognition(_)) => {
-            &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations]
-        }
-        Some(Life::Birth(_)) => &[
-            F::BirthName,
-            F::BirthDate,
-            F::Gender,
-            F::PhysicalStatus,
-            F::Relations,
-            F::ResidenceFileNo,
-            F::HouseholdRole,
-            F::MaritalStatus,
-        ],
-        Some(Life::Correction(_)) => &[
-            F::BirthName,
-            F::PersonalId,
-            F::CancelledPersonalIds,
-            F::BirthDate,
-            F::Gender,
-            F::PhysicalStatus,
-            F::Relations,
-            F::Credentials,
-        ],
-        Some(Life::RevivePersonalId(_)) => PERSONAL_ID_FIELDS,
-        Some(Life::AnnulDeath(_) | Life::AnnulMarriage(_) | Life::AnnulMerge(_)) => FIELDS_READ_BY_RULES,
-    }
 }

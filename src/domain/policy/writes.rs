@@ -10,8 +10,8 @@ use dancu_proto::registry::{ErrorReason, Event, FactKind, Operation, Person, Per
 
 use super::Licence;
 use super::refusal::named;
+use crate::event_kind::EventKind;
 use crate::fields::{self, Set};
-use crate::level::is_annulment;
 use crate::patch::is_path;
 
 /// The operation that a write needs permission for, or `None` for an empty write.
@@ -26,29 +26,7 @@ pub fn needs_of(write: &Write) -> Option<Operation> {
         Kind::AssignPersonalId(_) | Kind::CancelPersonalId(_) => Operation::PersonalId,
         Kind::Credential(_) => Operation::Credential,
         Kind::Eid(_) => Operation::Eid,
-        Kind::Event(event) => match event.event.as_ref()? {
-            Life::Birth(_) => Operation::Birth,
-            Life::Death(_) | Life::AnnulDeath(_) => Operation::Death,
-            Life::Marriage(_) | Life::Divorce(_) | Life::SpouseDeath(_) | Life::AnnulMarriage(_) => {
-                Operation::Marriage
-            }
-            Life::Move(_) => Operation::Move,
-            Life::Correction(_) => Operation::Correction,
-            Life::Adoption(_) => Operation::Adoption,
-            Life::AnnulMerge(_) => Operation::Merge,
-            Life::RevivePersonalId(_) => Operation::PersonalId,
-            Life::Recognition(_) => Operation::Adoption,
-            Life::NationalityChange(_) => Operation::Patch,
-            Life::Deregistration(_) => Operation::Move,
-            Life::AnnulFact(annul) => match annul.kind() {
-                FactKind::Marriage => Operation::Marriage,
-                FactKind::Parentage => Operation::Adoption,
-                FactKind::PermanentResidence | FactKind::TemporaryResidence => Operation::Move,
-                FactKind::Death | FactKind::Missing => Operation::Death,
-                FactKind::Nationality | FactKind::MaritalStatus => Operation::Patch,
-                FactKind::Unspecified => return None,
-            },
-        },
+        Kind::Event(_) => EventKind::of_write(write)?.operation?,
     })
 }
 
@@ -89,7 +67,23 @@ fn imitated_by(field: PersonField) -> &'static [Operation] {
         | F::HouseholdRole => &[O::Move],
         F::MaritalStatus => &[O::Marriage],
         F::Relations => &[O::Marriage, O::Adoption],
-        _ => &[],
+        F::Unspecified
+        | F::OtherNames
+        | F::BirthPlace
+        | F::BirthRegistrationPlace
+        | F::PlaceOfOrigin
+        | F::OldIdNumbers
+        | F::Nationalities
+        | F::Ethnicity
+        | F::EthnicityName
+        | F::Religion
+        | F::BloodType
+        | F::Absence
+        | F::PhoneNumbers
+        | F::EmailAddresses
+        | F::Extensions
+        | F::Credentials
+        | F::EidAccount => &[],
     }
 }
 
@@ -116,10 +110,8 @@ impl Licence {
                     imitates(PersonField::PersonalId)
                 }
                 Some(Life::Adoption(it)) if it.birth_name.is_some() => imitates(PersonField::BirthName),
-                event => {
-                    let annuls = is_annulment(write) || matches!(event, Some(Life::AnnulFact(_)));
-                    annuls && self.approvals.has(Operation::Annulment)
-                }
+                Some(event) => EventKind::of(event).is_annulment && self.approvals.has(Operation::Annulment),
+                None => false,
             },
             _ => false,
         };

@@ -17,9 +17,9 @@ use super::{
     provenance, refuse,
 };
 use crate::date;
-use crate::level::{has_current_rules, needs_facts};
+use crate::event_kind::{self, EventKind};
+use crate::level::{FACTS, has_current_rules};
 use crate::policy::outsiders::is_key_of;
-use crate::policy::refusal::named_in_event;
 
 /// The maximum number of people in one move.
 pub const MOVERS: usize = 32;
@@ -28,8 +28,9 @@ const PARTY_NAME_CHARS: usize = 300;
 
 /// Checks an event, except for the record of a child in it. `level` is the cluster version.
 pub(super) fn event(event: &Event, level: u32) -> Checked {
+    let kind = event.event.as_ref().map(EventKind::of);
     match &event.event {
-        _ if !has_current_rules(level) && needs_facts(event) => {
+        _ if !has_current_rules(level) && kind.is_some_and(|kind| kind.cluster_version >= FACTS) => {
             refuse(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED)
         }
         None => refuse(ErrorReason::FieldInvalid, "event", api::EVENT_REQUIRED),
@@ -51,21 +52,8 @@ pub(super) fn event(event: &Event, level: u32) -> Checked {
         Some(Kind::SpouseDeath(d)) => key_in(d.person.as_ref(), "spouse_death.person", level)
             .and(required_date(d.on.as_ref(), "spouse_death.on").map(drop)),
     }?;
-    let is_correctable = match &event.event {
-        Some(Kind::Move(change)) => change.kind() != ResidenceKind::Current,
-        kind => matches!(
-            kind,
-            Some(
-                Kind::Death(_)
-                    | Kind::Marriage(_)
-                    | Kind::Divorce(_)
-                    | Kind::SpouseDeath(_)
-                    | Kind::NationalityChange(_)
-                    | Kind::Deregistration(_)
-            )
-        ),
-    };
-    if event.corrects != 0 && !is_correctable {
+
+    if event.corrects != 0 && !kind.is_some_and(|kind| kind.is_correctable) {
         return refuse(ErrorReason::FieldInvalid, "corrects", api::CORRECTS_UNSUPPORTED);
     }
     if has_current_rules(level) {
@@ -78,7 +66,8 @@ fn parties(event: &Event) -> Checked {
     at_most_items(event.parties.len(), MOVERS, "parties")?;
     for (i, party) in event.parties.iter().enumerate() {
         let field = |name| format!("parties[{i}].{name}");
-        if !named_in_event(event).iter().any(|(_, key)| is_key_of(key, party)) {
+        let named = event.event.as_ref().map(event_kind::people).unwrap_or_default();
+        if !named.iter().any(|(_, key)| is_key_of(key, party)) {
             return refuse(ErrorReason::FieldInvalid, &field("personal_id"), api::PARTY_NOT_NAMED);
         }
         if party.name.trim().is_empty() {

@@ -22,7 +22,7 @@ const COUPLE: [&str; 2] = ["one", "other"];
 
 fn subcommand(kind: &Kind) -> Command {
     let command = SendOptions::augment_args(Command::new(kind.name)).about(tr(kind.about)).long_about(None);
-    let command = command.mut_args(|arg| warnings::limited(arg, kind.name));
+    let command = command.mut_args(|arg| warnings::limited(arg, kind));
     let command = command.args(kind.parts.iter().map(option));
     if kind.any_of.is_empty() {
         return command;

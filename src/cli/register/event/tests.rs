@@ -1,6 +1,8 @@
 //! Tests that command-line options and console forms produce the same events, and that both report invalid input.
 
 use clap::{CommandFactory, Parser};
+use dancu_domain::event_kind::EventKind;
+use dancu_domain::policy::needs_of;
 use dancu_forms::{Change, Form};
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write;
@@ -300,7 +302,14 @@ fn forms_have_every_option_and_make_the_events_of_the_command_line() {
             let by_command =
                 Line::try_parse_from(words).unwrap().kind.change().ok().map(|(_, change)| change);
             assert_eq!(form.read(&entries(&samples)).ok(), by_command, "{}", form.kind);
-            assert!(by_command.is_some());
+
+            let write = by_command.unwrap().write();
+            let definition = form.definition();
+            assert!(definition.operations().contains(&needs_of(&write).unwrap()), "{}", form.kind);
+            match EventKind::of_write(&write) {
+                Some(event) => assert!(definition.events().contains(&event), "{}", form.kind),
+                None => assert!(definition.events().is_empty(), "{}", form.kind),
+            }
         }
     }
 }

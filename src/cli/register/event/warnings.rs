@@ -2,148 +2,28 @@
 //!
 //! If a write looks like a mistake, the registry rejects it with a *plausibility warning*. The user can override the warning by
 //! passing its name to `--confirm`. The option accepts any warning, but the help for each kind of event lists only the warnings
-//! that such an event can raise. The table of warnings in this file mirrors the rules in `dancu_domain::command`.
+//! that such an event can raise.
 
 use std::ffi::OsStr;
 
 use clap::builder::{EnumValueParser, PossibleValue, TypedValueParser};
 use clap::{Arg, Command, ValueEnum};
+use dancu_forms::kind::Kind;
 use dancu_proto::registry::Doubt;
 
-const OF_MARRIAGE: &[Doubt] = &[
-    Doubt::EndedMarriage,
-    Doubt::MarriedAlready,
-    Doubt::EarlierMarriage,
-    Doubt::MarriageRecorded,
-    Doubt::ActCorrected,
-    Doubt::UnendedMarriage,
-    Doubt::EventDate,
-    Doubt::AnnulledBefore,
-    Doubt::CorrectedBefore,
-    Doubt::PartyRegistered,
-    Doubt::CitizenUnregistered,
-    Doubt::NumberUsed,
-];
-const OF_BIRTH: &[Doubt] = &[
-    Doubt::ParentAge,
-    Doubt::RecordedAlready,
-    Doubt::BirthInterval,
-    Doubt::OtherFather,
-    Doubt::FormerUnit,
-    Doubt::ProbableDuplicate,
-    Doubt::NoNationality,
-    Doubt::NoResidence,
-    Doubt::NumberUsed,
-];
-const OF_MOVE: &[Doubt] = &[
-    Doubt::HouseholdAddress,
-    Doubt::HeadLeaves,
-    Doubt::LeavesHousehold,
-    Doubt::NoHead,
-    Doubt::TemporaryTerm,
-    Doubt::FormerUnit,
-    Doubt::EventDate,
-    Doubt::EarlierFact,
-    Doubt::OlderThanRecord,
-    Doubt::AnnulledBefore,
-    Doubt::ActCorrected,
-    Doubt::SimilarAct,
-    Doubt::FormerAddress,
-    Doubt::CorrectedBefore,
-];
-const OF_DEREGISTRATION: &[Doubt] = &[
-    Doubt::HeadLeaves,
-    Doubt::EarlierFact,
-    Doubt::OlderThanRecord,
-    Doubt::AnnulledBefore,
-    Doubt::EventDate,
-    Doubt::SimilarAct,
-    Doubt::ActCorrected,
-    Doubt::CorrectedBefore,
-];
-
-/// The warnings of a kind of event. Kinds that are not listed raise none.
-fn raised_by(kind: &str) -> &'static [Doubt] {
-    use Doubt as D;
-    match kind {
-        "birth" => OF_BIRTH,
-        "death" => &[
-            D::EventDate,
-            D::HeadLeaves,
-            D::AnnulledBefore,
-            D::ActCorrected,
-            D::CorrectedBefore,
-            D::NumberUsed,
-        ],
-        "divorce" => &[D::EventDate, D::OlderThanRecord, D::AnnulledBefore, D::ActCorrected],
-        "marriage" => OF_MARRIAGE,
-        "widow" => &[D::AnnulledBefore, D::ActCorrected, D::EventDate, D::OlderThanRecord],
-        "adoption" => &[
-            D::ParentAge,
-            D::AdopterAge,
-            D::MotherReplaced,
-            D::FatherReplaced,
-            D::AdoptersNotMarried,
-            D::AnnulledBefore,
-            D::CorrectedBefore,
-            D::ActCorrected,
-            D::NumberUsed,
-        ],
-        "move" => OF_MOVE,
-        "correct" => &[D::ParentAge, D::BirthInterval, D::EventDate, D::NumberUsed],
-        // The surviving record takes over the duplicate's parents and children.
-        "merge" => &[
-            D::BirthDate,
-            D::Gender,
-            D::Name,
-            D::ParentAge,
-            D::EventDate,
-            D::ValuesDropped,
-            D::MaritalStatusDropped,
-            D::NationalityDropped,
-            D::EndsMarriage,
-            D::OlderThanRecord,
-        ],
-        "recognize" => &[
-            D::ParentAge,
-            D::MotherReplaced,
-            D::FatherReplaced,
-            D::AnnulledBefore,
-            D::ActCorrected,
-            D::CorrectedBefore,
-            D::NumberUsed,
-        ],
-        "nationality" => &[
-            D::EarlierFact,
-            D::OlderThanRecord,
-            D::AnnulledBefore,
-            D::ActCorrected,
-            D::SimilarAct,
-            D::CorrectedBefore,
-            D::EventDate,
-        ],
-        "deregister" => OF_DEREGISTRATION,
-        "annul-death" | "annul-divorce" => &[D::LaterMarriage],
-        "annul-move" => &[D::LaterChanges, D::HeadLeaves],
-        "annul-fact" => &[D::LaterMarriage, D::LaterChanges, D::HeadLeaves],
-        "annul-merge" => &[D::LaterChanges, D::LaterDeath],
-        _ => &[],
-    }
-}
-
 /// Adapts `--confirm` to a kind of event, and hides it if the kind raises no warnings. Returns other options unchanged.
-pub fn limited(arg: Arg, kind: &str) -> Arg {
+pub fn limited(arg: Arg, kind: &Kind) -> Arg {
     if arg.get_id() != "confirm" {
         return arg;
     }
-    let listed = raised_by(kind);
-    arg.value_parser(WarningParser { listed }).hide(listed.is_empty())
+    let listed = kind.warnings();
+    arg.hide(listed.is_empty()).value_parser(WarningParser { listed })
 }
 
 /// Parses any warning, but lists only some as possible values.
 #[derive(Clone)]
 struct WarningParser {
-    listed: &'static [Doubt],
+    listed: Vec<Doubt>,
 }
 
 impl TypedValueParser for WarningParser {
@@ -171,7 +51,7 @@ mod tests {
     fn every_warning_is_listed_and_accepted() {
         for warning in Doubt::value_variants() {
             // Only `dancu credential` raises `DatesRemoved`.
-            let is_listed = KINDS.iter().any(|kind| raised_by(kind.name).contains(warning));
+            let is_listed = KINDS.iter().any(|kind| kind.warnings().contains(warning));
             assert_eq!(is_listed, *warning != Doubt::DatesRemoved, "{warning:?}");
             for line in ["dancu event death uid=1 --confirm", "dancu event contact uid=1 --phone= --confirm"]
             {

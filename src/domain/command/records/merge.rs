@@ -98,41 +98,90 @@ fn lost_restriction(survivor: &Person, duplicate: &Person) -> Option<Text> {
     }
 }
 
-/// The fields in which the duplicate has a value that the survivor neither has nor takes over. Names, birth dates and genders
-/// have their own warnings.
+/// The fields in which the duplicate has a value that the survivor neither has nor takes over.
 fn dropped_fields(survivor: &Person, duplicate: &Person) -> impl Iterator<Item = F> + use<> {
-    fn value<T: Default + PartialEq>(kept: &T, other: &T) -> bool {
-        *other != T::default() && other != kept
-    }
-    fn items<T: PartialEq>(kept: &[T], others: &[T]) -> bool {
-        others.iter().any(|other| !kept.contains(other))
-    }
-    let (a, b) = (survivor, duplicate);
-    let is_linked_spouse = relation(b, RelationKind::Spouse).is_some_and(is_link);
+    // The pattern has no `..`, so that a new field does not compile until it is handled here.
+    let Person {
+        // These have their own warnings.
+        birth_name: _,
+        birth_date: _,
+        gender: _,
+        // The survivor takes these over.
+        personal_id: _,
+        cancelled_personal_ids: _,
+        old_id_numbers: _,
+        credentials: _,
+        protections: _,
+        // These qualify another field.
+        permanent_residence_since: _,
+        unconfirmed_provinces: _,
+        household_role: _,
+        // These describe the record, not the person.
+        uid: _,
+        record_revision: _,
+        provenance: _,
+        person_status: _,
+        merged_into: _,
+        other_names,
+        birth_place,
+        birth_registration_place,
+        place_of_origin,
+        permanent_residence,
+        current_residence,
+        nationalities,
+        physical_status,
+        ethnicity,
+        ethnicity_name,
+        religion,
+        blood_type,
+        relations,
+        temporary_residences,
+        absence,
+        residence_file_no,
+        marital_status,
+        phone_numbers,
+        email_addresses,
+        extensions,
+        eid_account,
+    } = duplicate;
+
+    let is_linked_spouse = relation(duplicate, RelationKind::Spouse).is_some_and(is_link);
+    let is_alive = duplicate.standing() == Standing::Alive;
     let fields = [
-        (F::OtherNames, items(&a.other_names, &b.other_names)),
-        (F::BirthPlace, value(&a.birth_place, &b.birth_place)),
-        (F::BirthRegistrationPlace, value(&a.birth_registration_place, &b.birth_registration_place)),
-        (F::PlaceOfOrigin, value(&a.place_of_origin, &b.place_of_origin)),
-        (F::PermanentResidence, value(&a.permanent_residence, &b.permanent_residence)),
-        (F::CurrentResidence, value(&a.current_residence, &b.current_residence)),
-        (F::Nationalities, items(&a.nationalities, &b.nationalities)),
-        (F::PhysicalStatus, b.standing() != Standing::Alive && a.physical_status != b.physical_status),
-        (F::Ethnicity, value(&a.ethnicity, &b.ethnicity)),
-        (F::EthnicityName, value(&a.ethnicity_name, &b.ethnicity_name)),
-        (F::Religion, value(&a.religion, &b.religion)),
-        (F::BloodType, value(&a.blood_type, &b.blood_type)),
-        (F::Relations, b.relations.iter().any(|it| !is_link(it) && !a.relations.contains(it))),
-        (F::TemporaryResidences, items(&a.temporary_residences, &b.temporary_residences)),
-        (F::Absence, value(&a.absence, &b.absence)),
-        (F::ResidenceFileNo, value(&a.residence_file_no, &b.residence_file_no)),
-        (F::MaritalStatus, !is_linked_spouse && value(&a.marital_status, &b.marital_status)),
-        (F::PhoneNumbers, items(&a.phone_numbers, &b.phone_numbers)),
-        (F::EmailAddresses, items(&a.email_addresses, &b.email_addresses)),
-        (F::Extensions, items(&a.extensions, &b.extensions)),
-        (F::EidAccount, value(&a.eid_account, &b.eid_account)),
+        (F::OtherNames, lacks_item(&survivor.other_names, other_names)),
+        (F::BirthPlace, lacks_value(&survivor.birth_place, birth_place)),
+        (
+            F::BirthRegistrationPlace,
+            lacks_value(&survivor.birth_registration_place, birth_registration_place),
+        ),
+        (F::PlaceOfOrigin, lacks_value(&survivor.place_of_origin, place_of_origin)),
+        (F::PermanentResidence, lacks_value(&survivor.permanent_residence, permanent_residence)),
+        (F::CurrentResidence, lacks_value(&survivor.current_residence, current_residence)),
+        (F::Nationalities, lacks_item(&survivor.nationalities, nationalities)),
+        (F::PhysicalStatus, !is_alive && survivor.physical_status != *physical_status),
+        (F::Ethnicity, lacks_value(&survivor.ethnicity, ethnicity)),
+        (F::EthnicityName, lacks_value(&survivor.ethnicity_name, ethnicity_name)),
+        (F::Religion, lacks_value(&survivor.religion, religion)),
+        (F::BloodType, lacks_value(&survivor.blood_type, blood_type)),
+        (F::Relations, relations.iter().any(|it| !is_link(it) && !survivor.relations.contains(it))),
+        (F::TemporaryResidences, lacks_item(&survivor.temporary_residences, temporary_residences)),
+        (F::Absence, lacks_value(&survivor.absence, absence)),
+        (F::ResidenceFileNo, lacks_value(&survivor.residence_file_no, residence_file_no)),
+        (F::MaritalStatus, !is_linked_spouse && lacks_value(&survivor.marital_status, marital_status)),
+        (F::PhoneNumbers, lacks_item(&survivor.phone_numbers, phone_numbers)),
+        (F::EmailAddresses, lacks_item(&survivor.email_addresses, email_addresses)),
+        (F::Extensions, lacks_item(&survivor.extensions, extensions)),
+        (F::EidAccount, lacks_value(&survivor.eid_account, eid_account)),
     ];
     fields.into_iter().filter_map(|(field, is_dropped)| is_dropped.then_some(field))
+}
+
+fn lacks_value<T: Default + PartialEq>(kept: &T, other: &T) -> bool {
+    *other != T::default() && other != kept
+}
+
+fn lacks_item<T: PartialEq>(kept: &[T], others: &[T]) -> bool {
+    others.iter().any(|other| !kept.contains(other))
 }
 
 /// The duplicate's record after the merge.

@@ -99,21 +99,7 @@ fn undoes_correction<V: View>(people: &Drafts<'_, V>, old: &Fact, new: &Fact) ->
 
 /// The warning for an event that may come from an outdated list: it has been annulled or corrected, or the record has a newer value.
 pub(crate) fn stale_event<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Option<Doubt> {
-    use WriteKind::{
-        Adoption, Death, Deregistration, Divorce, Marriage, Move, NationalityChange, Recognition, SpouseDeath,
-    };
-    let is_dated = matches!(
-        people.kind,
-        Adoption
-            | Death
-            | Deregistration
-            | Divorce
-            | Marriage
-            | Move
-            | NationalityChange
-            | Recognition
-            | SpouseDeath
-    );
+    let is_dated = people.event.is_some_and(|kind| kind.warnings.contains(&Doubt::AnnulledBefore));
     if !is_dated || !people.has_current_rules() {
         return None;
     }

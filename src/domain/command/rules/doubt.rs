@@ -17,7 +17,7 @@
 //! | `LATER_MARRIAGE`, `LATER_CHANGES`, `LATER_DEATH` | annulling an event, if the records have changed since then (`annul/`) |
 //! | all others | one specific kind of event; see that event's file |
 //!
-//! An annulment can raise only `LATER_MARRIAGE`, `LATER_CHANGES`, `LATER_DEATH` and `HEAD_LEAVES`.
+//! Each [kind of event](crate::event_kind::EventKind) lists the warnings that it can raise.
 //!
 //! Warnings are checked after all other rules. Each must be confirmed individually: a confirmation suppresses only the warning
 //! that it specifies.
@@ -163,6 +163,13 @@ pub(crate) fn check<V: View>(people: &Drafts<'_, V>) -> Step<V, Vec<Doubt>> {
         }
         if has_close_sibling(people, draft)? {
             raised.raise(Doubt::BirthInterval, &draft.path);
+        }
+    }
+
+    #[cfg(test)]
+    if let Some(kind) = people.event {
+        for warning in raised.doubts.union(&raised.unusual) {
+            assert!(kind.warnings.contains(warning), "the EventKind of {:?} lacks {warning:?}", kind.write);
         }
     }
     if !raised.doubts.is_empty() {

@@ -21,6 +21,7 @@ use dancu_proto::store::PersonRow;
 
 use super::context::WriteContext;
 use crate::command::view::{Alias, Step, Stop, View, next};
+use crate::event_kind::EventKind;
 use crate::fields::Fields;
 use crate::level::has_current_rules;
 use crate::{editions, facts, validate};
@@ -35,6 +36,8 @@ pub(crate) struct Drafts<'a, V: View> {
     pub(crate) source: Option<&'a Provenance>,
     /// The kind of the write, for the sources of facts.
     pub(crate) kind: WriteKind,
+    /// The kind of the event, if the write is one.
+    pub(crate) event: Option<&'static EventKind>,
     /// The grounds of the write, if it has any, for the sources of facts.
     pub(crate) grounds: Option<&'a Grounds>,
     /// Whether lookups may also find people outside the writer's provinces.
@@ -113,6 +116,7 @@ impl<'a, V: View> Drafts<'a, V> {
             stamp,
             source: None,
             kind: WriteKind::Create,
+            event: None,
             grounds: None,
             from_anywhere: false,
             outsiders: Vec::new(),

@@ -31,6 +31,7 @@ use crate::command::admin::describe::{accepted_change, requested_change};
 use crate::command::transaction::context::Applied;
 use crate::command::view::{Counters, Effect, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
+use crate::event_kind::EventKind;
 use crate::level::{VERSION_6, has_current_rules};
 use crate::policy::Licence;
 use crate::protection::{Veil, ordered};
@@ -279,7 +280,7 @@ pub fn kind_of_write(write: &Write) -> WriteKind {
         Kind::Eid(_) => WriteKind::Eid,
         Kind::SetProtection(set) if set.lift => WriteKind::LiftProtection,
         Kind::SetProtection(_) => WriteKind::OrderProtection,
-        Kind::Event(event) => event.event.as_ref().map_or(WriteKind::Unspecified, kind_of_event),
+        Kind::Event(_) => EventKind::of_write(write).map_or(WriteKind::Unspecified, |kind| kind.write),
     }
 }
 
@@ -290,25 +291,4 @@ fn shortens(set: &SetProtection, applied: &Applied) -> bool {
         let held = previous.person.as_ref().and_then(|person| ordered(person, set.kind()));
         set.until.zip(held.and_then(|held| held.until)).is_some_and(|(new, old)| surely_before(&new, &old))
     })
-}
-
-fn kind_of_event(event: &Life) -> WriteKind {
-    match event {
-        Life::Birth(_) => WriteKind::Birth,
-        Life::Death(_) => WriteKind::Death,
-        Life::Marriage(_) => WriteKind::Marriage,
-        Life::Divorce(_) => WriteKind::Divorce,
-        Life::SpouseDeath(_) => WriteKind::SpouseDeath,
-        Life::Move(_) => WriteKind::Move,
-        Life::Correction(_) => WriteKind::Correction,
-        Life::Adoption(_) => WriteKind::Adoption,
-        Life::AnnulDeath(_) => WriteKind::AnnulDeath,
-        Life::AnnulMarriage(_) => WriteKind::AnnulMarriage,
-        Life::AnnulMerge(_) => WriteKind::AnnulMerge,
-        Life::RevivePersonalId(_) => WriteKind::RevivePersonalId,
-        Life::AnnulFact(_) => WriteKind::AnnulFact,
-        Life::Recognition(_) => WriteKind::Recognition,
-        Life::NationalityChange(_) => WriteKind::NationalityChange,
-        Life::Deregistration(_) => WriteKind::Deregistration,
-    }
 }

@@ -15,6 +15,7 @@ use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::veiled::Veiled;
 use crate::command::view::{Effect, Step, Stop, View};
 use crate::command::{annul, replay};
+use crate::event_kind::EventKind;
 use crate::{editions, validate};
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
@@ -50,6 +51,7 @@ fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> 
     people.sees_warnings = stamp.origin.licence.may_know_why(write);
     people.may_undo = stamp.request.is_some() || stamp.origin.licence.may_undo(write);
     people.kind = trail::kind_of_write(write);
+    people.event = EventKind::of_write(write);
     let kind = validate::frame(write, stamp.counters.level)?;
     let strangers = parties::admit(&mut people, write)?;
     match kind {

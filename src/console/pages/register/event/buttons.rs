@@ -7,8 +7,8 @@ use dancu_domain::date::{surely_before, years_after};
 use dancu_domain::law::{ADOPTED_BY_KIN_UNDER, MAN_MARRIES, WOMAN_MARRIES};
 use dancu_forms::Form;
 use dancu_proto::registry::{
-    ChangeRequest, Gender, KeyResolution, MaritalStatus, Operation, PartialDate, Person, PersonField,
-    PersonStatus, RelatedPerson, RelationKind, Standing,
+    ChangeRequest, Gender, KeyResolution, MaritalStatus, PartialDate, Person, PersonField, PersonStatus,
+    RelatedPerson, RelationKind, Standing,
 };
 use dancu_ui::language::{Text, tr};
 use maud::{Markup, html};
@@ -56,26 +56,8 @@ pub fn all(context: &Context) -> Markup {
 
 /// The forms that the user may send.
 pub fn permitted(context: &Context) -> impl Iterator<Item = Form> {
-    Form::all()
-        .into_iter()
-        .filter(|form| operations(&form.kind).iter().any(|operation| context.may(*operation)))
-}
-
-/// The operations of which a form needs one.
-fn operations(kind: &str) -> &'static [Operation] {
-    use Operation as O;
-    match kind {
-        "birth" => &[O::Birth],
-        "death" | "annul-death" => &[O::Death],
-        "marriage" | "divorce" | "widow" | "annul-marriage" | "annul-divorce" => &[O::Marriage],
-        "adoption" | "recognize" | "annul-parent" => &[O::Adoption],
-        "move" | "deregister" | "annul-move" => &[O::Move],
-        "correct" => &[O::Correction],
-        "number" | "revive-number" => &[O::PersonalId],
-        "merge" | "annul-merge" => &[O::Merge],
-        "contact" | "nationality" => &[O::Patch],
-        _ => &[O::Death, O::Marriage, O::Adoption, O::Move, O::Patch],
-    }
+    let is_permitted = |form: &Form| form.definition().operations().into_iter().any(|it| context.may(it));
+    Form::all().into_iter().filter(is_permitted)
 }
 
 /// The main action of a record. It opens the buttons for the events that can happen to the person, whom the user saw at revision

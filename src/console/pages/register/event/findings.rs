@@ -115,12 +115,8 @@ impl Findings {
 
 /// Says which number the register book takes from the document.
 fn own_number(form: &Form, entries: &FormData) -> Option<String> {
-    let kind = match form.kind.as_str() {
-        "correct" => "correction",
-        "recognize" => "recognition",
-        kind => kind,
-    };
-    let (kind, document) = (json::named(kind)?, entries.get("document"));
+    let kind = form.definition().events().first()?.write;
+    let document = entries.get("document");
     let takes_number = book::KINDS.iter().any(|(known, names)| *known == kind && !names.is_empty());
     (takes_number && !document.is_empty() && entries.get("missing").is_empty()).then(|| {
         match book::given_number(kind, document) {

@@ -101,7 +101,7 @@ impl Sheet<'_> {
         self.found.0.iter().filter_map(move |(field, row, found)| match found {
             // An agency may move in a person whom it cannot look up, or annul its own act about them.
             Match::Failed(R::PersonNotFound)
-                if self.form.kind == "move" || self.form.kind.starts_with("annul-") =>
+                if self.form.definition().events().iter().any(|event| event.admits_outsider_by_number()) =>
             {
                 None
             }
