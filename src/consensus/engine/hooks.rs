@@ -26,8 +26,8 @@ thread_local! {
     static BATCH_LIMIT: Cell<usize> = const { Cell::new(usize::MAX) };
     static LOG_BUDGET: Cell<u64> = const { Cell::new(u64::MAX) };
     static DELAYS: Cell<Option<Delays>> = const { Cell::new(None) };
-    /// The terms whose append requests are held up.
-    static HELD: watch::Sender<BTreeSet<u64>> = watch::Sender::default();
+    /// The term and the node ID of each leader whose append requests are held up.
+    static HELD: watch::Sender<BTreeSet<(u64, u64)>> = watch::Sender::default();
 }
 
 /// The places at which a simulation can hold up a node.
@@ -164,20 +164,47 @@ pub(crate) fn log_budget() -> u64 {
     LOG_BUDGET.get()
 }
 
-/// Holds up the append requests of a term after Raft has created them, as a full send window does,
-/// or releases them. Returns whether that changed anything.
-pub fn hold_requests(term: u64, is_held: bool) -> bool {
+/// Holds up the append requests of a leader after Raft has created them, as a full send window does,
+/// or releases them. Returns whether that changed anything. In openraft, a term can have several
+/// leaders, so the term alone does not identify one.
+pub fn hold_requests(term: u64, node_id: u64, is_held: bool) -> bool {
+    let leader = (term, node_id);
     HELD.with(|held| {
-        held.send_if_modified(|terms| if is_held { terms.insert(term) } else { terms.remove(&term) })
+        held.send_if_modified(
+            |leaders| if is_held { leaders.insert(leader) } else { leaders.remove(&leader) },
+        )
     })
 }
 
 /// Passes a request from Raft to the network.
 pub(crate) async fn sending(request: AppendEntriesRequest<TypeConfig>) -> AppendEntriesRequest<TypeConfig> {
     delay(Stage::Send).await;
-    let term = request.vote.leader_id.term;
-    if HELD.with(|held| held.borrow().contains(&term)) {
-        drop(HELD.with(watch::Sender::subscribe).wait_for(|terms| !terms.contains(&term)).await);
+    let leader = (request.vote.leader_id.term, request.vote.leader_id.node_id);
+    if HELD.with(|held| held.borrow().contains(&leader)) {
+        drop(HELD.with(watch::Sender::subscribe).wait_for(|leaders| !leaders.contains(&leader)).await);
     }
     request
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt as _;
+
+    use super::*;
+
+    fn is_sent(term: u64, node_id: u64) -> bool {
+        let vote = types::Vote::new_committed(term, node_id);
+        let request =
+            AppendEntriesRequest { vote, prev_log_id: None, entries: Vec::new(), leader_commit: None };
+        sending(request).now_or_never().is_some()
+    }
+
+    #[test]
+    fn hold_spares_other_leaders_of_the_same_term() {
+        hold_requests(6, 3, true);
+        assert_eq!([is_sent(6, 3), is_sent(6, 1), is_sent(7, 3)], [false, true, true]);
+
+        hold_requests(6, 3, false);
+        assert!(is_sent(6, 3));
+    }
 }

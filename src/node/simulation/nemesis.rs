@@ -32,8 +32,8 @@ enum Undo {
     Restart(Vec<usize>),
     Links(Vec<(usize, usize)>),
     Latency(usize),
-    /// The host, and the term in which it led.
-    ReleaseRequests(usize, u64),
+    /// The host, with the term and the node ID under which it led.
+    ReleaseRequests(usize, (u64, u64)),
     EndGrayFault(usize, GrayFault),
     /// The operator replaces the node.
     Replaced(usize),
@@ -275,12 +275,14 @@ impl Nemesis {
     /// The fault lasts three times as long as others, so that it can span several elections.
     fn hold_requests(&mut self, now: Duration) -> Option<Undo> {
         let leader = self.cluster.leader()?;
-        let term = self.cluster.hosts()[leader].node()?.about().term;
-        if !hold_requests(term, true) {
+        let node = self.cluster.hosts()[leader].node()?;
+        let term = node.about().term;
+        let node_id = node.replica().ok()?.identity.node_id;
+        if !hold_requests(term, node_id, true) {
             return None;
         }
         let until = now + 3 * self.swarm.duration(&mut self.random);
-        self.active.push(Active { undo: Undo::ReleaseRequests(leader, term), until });
+        self.active.push(Active { undo: Undo::ReleaseRequests(leader, (term, node_id)), until });
         Some(Undo::Nothing)
     }
 
@@ -474,7 +476,7 @@ impl Nemesis {
                     sim.release(self.name(a), self.name(b));
                 }
             }
-            Undo::ReleaseRequests(_, term) => _ = hold_requests(term, false),
+            Undo::ReleaseRequests(_, (term, node_id)) => _ = hold_requests(term, node_id, false),
             Undo::Latency(host) => self.distances.restore(sim, &self.cluster, host),
             Undo::EndGrayFault(host, gray_fault) => set_gray_fault(self.name(host), gray_fault, false),
             Undo::Twin => {
