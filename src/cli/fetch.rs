@@ -4,8 +4,8 @@ use std::io;
 use std::time::Duration;
 
 use dancu_client::bare;
-use reqwest::redirect::Policy;
-use reqwest::{Client, StatusCode};
+use dancu_outbound::{Client, Proxies, Timeouts};
+use hyper::{Method, Request, StatusCode};
 use tokio::time::timeout;
 
 /// Timeout for a request.
@@ -29,34 +29,18 @@ pub(crate) async fn send(
     body: Option<String>,
     limit: Duration,
 ) -> io::Result<String> {
-    let (status, body) = timeout(limit, request(&format!("http://{}{path}", bare(address)), body)).await??;
+    let method = if body.is_some() { Method::POST } else { Method::GET };
+    let request = Request::builder().method(method).uri(format!("http://{}{path}", bare(address)));
+    let request = request.body(body.unwrap_or_default().into()).map_err(io::Error::other)?;
+
+    // Nodes are called directly, as they are over gRPC.
+    let client = Client { tls: None, proxies: Proxies::default(), timeouts: Timeouts::each(limit) };
+    let response = timeout(limit, async { client.send(request).await?.read(MAX_BYTES).await }).await??;
+
+    let status = response.status();
+    let body = String::from_utf8(response.into_body().into()).map_err(io::Error::other)?;
     if status == StatusCode::OK {
         return Ok(body);
     }
     Err(io::Error::other(format!("it answered: HTTP/1.1 {status} {}", body.trim())))
-}
-
-/// Contacts only the given address: ignores proxy settings and does not follow redirects.
-async fn request(url: &str, body: Option<String>) -> io::Result<(StatusCode, String)> {
-    let client = Client::builder().no_proxy().redirect(Policy::none()).build().map_err(root_cause)?;
-    let request = body.map_or_else(|| client.get(url), |body| client.post(url).body(body));
-    let mut response = request.send().await.map_err(root_cause)?;
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(root_cause)? {
-        if body.len() + chunk.len() > MAX_BYTES {
-            return Err(io::Error::other(format!("its response is larger than {MAX_BYTES} bytes")));
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok((response.status(), String::from_utf8(body).map_err(io::Error::other)?))
-}
-
-/// Returns the innermost error, which gives the cause. reqwest's own message says only that the request failed.
-fn root_cause(error: reqwest::Error) -> io::Error {
-    let mut cause: &(dyn std::error::Error + 'static) = &error;
-    while let Some(source) = cause.source() {
-        cause = source;
-    }
-    let kind = cause.downcast_ref::<io::Error>().map_or(io::ErrorKind::Other, io::Error::kind);
-    io::Error::new(kind, cause.to_string())
 }

@@ -25,6 +25,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use dancu_client::Client;
+use dancu_outbound::Proxies;
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::output::Output;
@@ -92,6 +93,7 @@ pub async fn run(args: Post, output: &Output) -> Result<ExitCode, Failure> {
     let mut receiver = Receiver {
         url,
         trust: trust.map_err(|error| Failure::Input(format!("certificates cannot be verified: {error}")))?,
+        proxies: Proxies::from_env().map_err(|error| Failure::Input(error.to_string()))?,
         keys: state.keys()?,
         origin: client.context().agency_id,
         token: args.token,

@@ -22,7 +22,6 @@
 //!   millions of people. `--max-bytes` lowers the limit.
 
 use std::collections::BTreeSet;
-use std::error::Error;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -30,18 +29,17 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use dancu_runtime::machine::{self, DialError, now_ms};
+use bytes::Bytes;
+use dancu_outbound::{Client, Error, Proxies, Response, Timeouts};
+use dancu_runtime::machine::now_ms;
 use dancu_runtime::tls::{PublicTls, Tls};
 use dancu_sha256::{Sha256, hex};
 use dancu_ui::{Failure, time};
-use hyper::header::{
-    ALLOW, AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE, HOST, HeaderValue, LOCATION, RETRY_AFTER,
-};
-use hyper::{Method, Request, Response, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
+use hyper::header::{ALLOW, AUTHORIZATION, CACHE_CONTROL, CONTENT_TYPE, HeaderValue, LOCATION, RETRY_AFTER};
+use hyper::{Method, Request, StatusCode, Uri};
 use ring::signature::Ed25519KeyPair;
 use serde_json::Value;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::files::secret;
 use super::parked::{Parked, uid_of};
@@ -55,6 +53,7 @@ pub struct Receiver {
     pub url: Uri,
     /// The certificates for connections to the endpoint.
     pub trust: TlsConfig,
+    pub proxies: Proxies,
     /// The keys that sign the messages, the current one first.
     pub keys: Vec<Ed25519KeyPair>,
     /// The agency that sends the feed.
@@ -114,7 +113,8 @@ impl Receiver {
             let is_agreed = self.agreed.is_some();
             let attempt = if is_agreed { self.post(&id, &batch.body).await } else { self.handshake().await };
             let size = batch.body.len();
-            let (why, retry_after) = match attempt.unwrap_or_else(|error| Attempt::failed(reason(&*error))) {
+            let (why, retry_after) = match attempt.unwrap_or_else(|error| Attempt::failed(error.to_string()))
+            {
                 Attempt::Done => {
                     if is_agreed {
                         unsent.accepted(&batch, parked)?;
@@ -165,12 +165,10 @@ impl Receiver {
     }
 
     /// Performs the validation handshake: an OPTIONS request that asks for permission to send.
-    async fn handshake(&mut self) -> Result<Attempt, DialError> {
-        let request = self.request(Method::OPTIONS)?.body(String::new())?;
-        let answer = match self.send(request).await? {
-            Ok(answer) => answer,
-            Err(why) => return Ok(Attempt::failed(why)),
-        };
+    async fn handshake(&mut self) -> io::Result<Attempt> {
+        let request = self.request(Method::OPTIONS)?.body(Bytes::new()).map_err(io::Error::other)?;
+        let answer = self.client().send(request).await?;
+
         let header = |name: &str| answer.headers().get(name).and_then(|value| value.to_str().ok());
         if header("webhook-allowed-origin").is_some_and(|allowed| allowed == "*" || allowed == self.origin) {
             // The rate is in requests per minute; "*" means unlimited.
@@ -194,7 +192,7 @@ impl Receiver {
         }
     }
 
-    async fn post(&mut self, id: &str, body: &str) -> Result<Attempt, DialError> {
+    async fn post(&mut self, id: &str, body: &str) -> io::Result<Attempt> {
         if let Some(agreed) = &mut self.agreed {
             sleep_until(agreed.next).await;
             agreed.next = Instant::now() + agreed.interval;
@@ -210,12 +208,18 @@ impl Receiver {
             .header("webhook-id", id)
             .header("webhook-timestamp", seconds)
             .header("webhook-signature", signatures.join(" "))
-            .body(body.to_owned())?;
+            .body(Bytes::from(body.to_owned()))
+            .map_err(io::Error::other)?;
+
         let begun = Instant::now();
-        let answer = match self.send(request).await? {
+        let answer = match self.client().send(request).await {
             Ok(answer) => answer,
-            Err(why) => return Ok(Attempt::Unanswered(why)),
+            Err(error @ (Error::Interrupted(_) | Error::Stalled(_))) => {
+                return Ok(Attempt::Unanswered(error.to_string()));
+            }
+            Err(error) => return Err(error.into()),
         };
+
         let outcome = self.outcome(&answer);
         if let Some(agreed) = &mut self.agreed
             && outcome == Attempt::Done
@@ -226,44 +230,28 @@ impl Receiver {
         Ok(outcome)
     }
 
-    fn request(&self, method: Method) -> Result<hyper::http::request::Builder, DialError> {
-        let target = self.url.path_and_query().map_or("/", |path| path.as_str());
-        let host = self.url.authority().map_or("", |host| host.as_str());
-        let host = host.strip_suffix(":443").unwrap_or(host);
+    fn request(&self, method: Method) -> io::Result<hyper::http::request::Builder> {
         let request = Request::builder()
             .method(method)
-            .uri(target)
-            .header(HOST, host)
+            .uri(&self.url)
             .header(CACHE_CONTROL, "no-store")
             .header("webhook-request-origin", &self.origin);
         Ok(match &self.token {
-            Some(path) => request.header(AUTHORIZATION, authorization(path)?),
+            Some(path) => request.header(AUTHORIZATION, authorization(path).map_err(io::Error::other)?),
             None => request,
         })
     }
 
-    /// Sends a request on a new connection. Returns the response, or the reason why there was none. Does not follow redirects.
-    ///
-    /// Uses hyper directly for two reasons: reqwest cannot use `PublicTls::connect`, which explains certificate errors, and it
-    /// has no timeout that starts once the connection is established.
-    async fn send(&mut self, request: Request<String>) -> Result<Result<Response<()>, String>, DialError> {
-        let dialled = timeout(self.timeout, machine::dial(&self.url)).await;
-        let stream =
-            dialled.map_err(|_| format!("no connection within {} s", self.timeout.as_secs_f32()))??;
-        let tls = self.trust.tls();
-        let stream = tls.connect(self.url.host().unwrap_or_default(), stream).await?;
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-        let connection = tokio::spawn(connection);
-        let answer = timeout(self.timeout, sender.send_request(request)).await;
-        connection.abort();
-        Ok(match answer {
-            Ok(Ok(answer)) => Ok(answer.map(drop)),
-            Ok(Err(error)) => Err(reason(&error)),
-            Err(_) => Err(format!("it did not respond within {} s", self.timeout.as_secs_f32())),
-        })
+    /// Returns a client with the current certificates.
+    fn client(&mut self) -> Client {
+        Client {
+            tls: Some(self.trust.tls()),
+            proxies: self.proxies.clone(),
+            timeouts: Timeouts::each(self.timeout),
+        }
     }
 
-    fn outcome(&self, answer: &Response<()>) -> Attempt {
+    fn outcome(&self, answer: &Response) -> Attempt {
         let header = |name| answer.headers().get(name).and_then(|value: &HeaderValue| value.to_str().ok());
         match answer.status() {
             status if status.is_success() => Attempt::Done,
@@ -312,20 +300,6 @@ fn redirect_target(from: &Uri, target: &str) -> Option<String> {
     parts.scheme = parts.scheme.or_else(|| from.scheme().cloned());
     parts.authority = parts.authority.or_else(|| from.authority().cloned());
     Uri::from_parts(parts).ok().map(|target| redacted_url(&target))
-}
-
-/// Formats an error with its source chain, because hyper and TLS errors put the details in the source.
-fn reason(error: &(dyn Error + 'static)) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        let why = error.to_string();
-        if !text.contains(&why) {
-            text = format!("{text}: {why}");
-        }
-        cause = error.source();
-    }
-    text
 }
 
 /// Parses a `Retry-After` header, which is either a number of seconds or a date.

@@ -9,7 +9,6 @@
 //! | provider.rs | the authorization code flow |
 //! | fetch.rs | HTTP requests to the provider |
 
-mod fetch;
 mod guard;
 mod provider;
 mod sessions;

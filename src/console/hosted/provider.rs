@@ -3,9 +3,14 @@
 //! Anybody can begin a sign-in, so the console stores nothing for one. It derives the three secrets from its own key, a random cookie of
 //! the browser, and the public part of the state.
 
+use std::io;
+use std::pin::Pin;
+use std::time::Duration;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD as BASE64;
 use dancu_client::request_id;
+use dancu_outbound::{Proxies, Timeouts, is_loopback};
 use dancu_proto::registry::TokenIssuer;
 use dancu_runtime::id_token;
 use dancu_runtime::tls::PublicTls;
@@ -14,15 +19,20 @@ use oauth2::basic::{
 };
 use oauth2::url::Url;
 use oauth2::{
-    AuthUrl, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointNotSet, EndpointSet,
-    ExtraTokenFields, PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, RefreshToken, RequestTokenError,
-    Scope, StandardRevocableToken, StandardTokenResponse, TokenResponse, TokenUrl,
+    AsyncHttpClient, AuthUrl, AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointNotSet,
+    EndpointSet, ExtraTokenFields, HttpRequest, HttpResponse, PkceCodeChallenge, PkceCodeVerifier,
+    RedirectUrl, RefreshToken, RequestTokenError, Scope, StandardRevocableToken, StandardTokenResponse,
+    TokenResponse, TokenUrl,
 };
 use ring::hmac;
 use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
 
-use super::fetch;
 use crate::auth::secrets_match;
+
+/// The timeout for a whole request to the provider.
+const TIMEOUT: Duration = Duration::from_secs(10);
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 #[derive(Debug, Deserialize, Serialize)]
 struct IdToken {
@@ -74,7 +84,7 @@ pub struct Attempt {
 pub struct Provider {
     client: Client,
     metadata: Metadata,
-    tls: PublicTls,
+    http: Http,
     key: hmac::Key,
 }
 
@@ -86,10 +96,10 @@ impl Provider {
         secret: Option<String>,
         callback: String,
     ) -> Result<Self, String> {
-        let tls = PublicTls::load().map_err(|error| error.to_string())?;
+        let http = Http::new().map_err(|error| error.to_string())?;
         let url = format!("{}/.well-known/openid-configuration", issuer.url.trim_end_matches('/'));
         let metadata: Metadata =
-            serde_json::from_slice(&get(&tls, &url).await?).map_err(|error| format!("{url}: {error}"))?;
+            serde_json::from_slice(&http.get(&url).await?).map_err(|error| format!("{url}: {error}"))?;
         if metadata.issuer != issuer.url {
             return Err(format!(
                 "the provider calls itself {:?}, so issuer {} needs exactly that url",
@@ -108,7 +118,7 @@ impl Provider {
         Ok(Self {
             client,
             metadata,
-            tls,
+            http,
             key: hmac::Key::new(hmac::HMAC_SHA256, (request_id() + &request_id()).as_bytes()),
         })
     }
@@ -123,7 +133,7 @@ impl Provider {
     /// Why they cannot be read.
     pub async fn keys(&self) -> Result<Vec<String>, String> {
         let url = self.keys_url().as_str();
-        id_token::public_keys(&get(&self.tls, url).await?).map_err(|why| format!("{url}: {why}"))
+        id_token::public_keys(&self.http.get(url).await?).map_err(|why| format!("{url}: {why}"))
     }
 
     /// The provider's own page for signing out.
@@ -175,24 +185,17 @@ impl Provider {
     pub async fn redeem(&self, attempt: &Attempt, code: &str) -> Result<Tokens, String> {
         let request = self.client.exchange_code(AuthorizationCode::new(code.to_owned()));
         let request = request.set_pkce_verifier(PkceCodeVerifier::new(attempt.verifier.clone()));
-        let tls = self.tls.clone();
-        tokens(request.request_async(&move |request| fetch::send(tls.clone(), request)).await)
+        tokens(request.request_async(&self.http).await)
     }
 
     /// # Errors
     /// Why there is no new ID token. A provider need not issue one.
     pub async fn refresh(&self, token: &RefreshToken) -> Result<Tokens, String> {
-        let tls = self.tls.clone();
-        tokens(
-            self.client
-                .exchange_refresh_token(token)
-                .request_async(&move |request| fetch::send(tls.clone(), request))
-                .await,
-        )
+        tokens(self.client.exchange_refresh_token(token).request_async(&self.http).await)
     }
 }
 
-fn tokens(response: Result<Granted, RequestTokenError<std::io::Error, Refusal>>) -> Result<Tokens, String> {
+fn tokens(response: Result<Granted, RequestTokenError<io::Error, Refusal>>) -> Result<Tokens, String> {
     match response {
         Ok(granted) => Ok(Tokens {
             id: granted.extra_fields().id_token.clone(),
@@ -203,13 +206,44 @@ fn tokens(response: Result<Granted, RequestTokenError<std::io::Error, Refusal>>)
     }
 }
 
-async fn get(tls: &PublicTls, url: &str) -> Result<Vec<u8>, String> {
-    let request =
-        axum::http::Request::get(url).body(Vec::new()).map_err(|error| format!("{url}: {error}"))?;
-    let response = fetch::send(tls.clone(), request).await.map_err(|error| format!("{url}: {error}"))?;
-    if response.status().is_success() {
-        Ok(response.into_body())
-    } else {
-        Err(format!("{url}: {}", response.status()))
+/// Sends requests to the provider.
+struct Http(dancu_outbound::Client);
+
+impl Http {
+    fn new() -> io::Result<Self> {
+        let tls = Some(PublicTls::load()?);
+        Ok(Self(dancu_outbound::Client {
+            tls,
+            proxies: Proxies::from_env()?,
+            timeouts: Timeouts::each(TIMEOUT),
+        }))
+    }
+
+    async fn get(&self, url: &str) -> Result<Vec<u8>, String> {
+        let request =
+            axum::http::Request::get(url).body(Vec::new()).map_err(|error| format!("{url}: {error}"))?;
+        let response = self.call(request).await.map_err(|error| format!("{url}: {error}"))?;
+        if response.status().is_success() {
+            Ok(response.into_body())
+        } else {
+            Err(format!("{url}: {}", response.status()))
+        }
+    }
+}
+
+impl<'c> AsyncHttpClient<'c> for Http {
+    type Error = io::Error;
+    type Future = Pin<Box<dyn Future<Output = io::Result<HttpResponse>> + Send + 'c>>;
+
+    fn call(&'c self, request: HttpRequest) -> Self::Future {
+        Box::pin(async move {
+            if request.uri().scheme_str() != Some("https") && !is_loopback(request.uri()) {
+                return Err(io::Error::other("a provider on another machine needs https"));
+            }
+
+            let exchange =
+                async { self.0.send(request.map(Into::into)).await?.read(MAX_RESPONSE_BYTES).await };
+            Ok(timeout(TIMEOUT, exchange).await??.map(Into::into))
+        })
     }
 }

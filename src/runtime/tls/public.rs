@@ -1,9 +1,9 @@
 //! TLS for connections to servers outside the cluster, such as object stores. Their certificates are verified against the
 //! system's trusted CAs, or against a given CA bundle.
 
-use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -15,12 +15,18 @@ use tokio_rustls::rustls::{CertificateError, ClientConfig, Error, InvalidMessage
 
 use super::{HANDSHAKE_TIMEOUT, Tls, files};
 
-/// A TLS connector that trusts the system's CAs or a given CA bundle.
+/// A configuration for TLS 1.2 and 1.3 that trusts the system's CAs or a given CA bundle.
 #[derive(Clone)]
 pub struct PublicTls {
-    connector: TlsConnector,
+    config: Arc<ClientConfig>,
     /// The advice to give when a server's CA is unknown.
     remedy: &'static str,
+}
+
+impl fmt::Debug for PublicTls {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PublicTls").finish_non_exhaustive()
+    }
 }
 
 impl PublicTls {
@@ -58,9 +64,7 @@ impl PublicTls {
             return Err(io::Error::new(io::ErrorKind::NotFound, why));
         }
         let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
-        let config = config
-            .with_protocol_versions(&[&tokio_rustls::rustls::version::TLS13])
-            .map_err(io::Error::other)?;
+        let config = config.with_safe_default_protocol_versions().map_err(io::Error::other)?;
         let config = config.with_root_certificates(roots);
         let config = match shown {
             None => config.with_no_client_auth(),
@@ -69,7 +73,13 @@ impl PublicTls {
             }
         };
         let remedy = "pass a file with that CA's certificate (PEM) with --authority";
-        Ok(Self { connector: TlsConnector::from(Arc::new(config)), remedy })
+        Ok(Self { config: Arc::new(config), remedy })
+    }
+
+    /// The configuration, for the HTTP client.
+    #[doc(hidden)]
+    pub fn config(&self) -> ClientConfig {
+        ClientConfig::clone(&self.config)
     }
 
     /// Performs the TLS handshake with the server `host`.
@@ -79,7 +89,8 @@ impl PublicTls {
     pub async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         let name =
             ServerName::try_from(host.trim_matches(['[', ']']).to_owned()).map_err(io::Error::other)?;
-        let shaken = timeout(HANDSHAKE_TIMEOUT, self.connector.connect(name, stream)).await?;
+        let shaken =
+            timeout(HANDSHAKE_TIMEOUT, TlsConnector::from(self.config.clone()).connect(name, stream)).await?;
         shaken.map_err(|error| {
             let why =
                 error.get_ref().and_then(|cause| cause.downcast_ref()).and_then(|why| self.explain(why));
@@ -89,7 +100,8 @@ impl PublicTls {
 
     /// Explains a permanent handshake failure and its remedy. In the messages, "it" is the server. Returns `None` for other
     /// errors, whose own messages are sufficient.
-    fn explain(&self, error: &Error) -> Option<String> {
+    #[doc(hidden)]
+    pub fn explain(&self, error: &Error) -> Option<String> {
         use CertificateError as Why;
         let why = match error {
             Error::InvalidCertificate(why) => why,

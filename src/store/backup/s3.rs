@@ -1,4 +1,4 @@
-//! Access to S3-compatible object stores: the endpoint and credentials, which come from the environment, and the HTTP transport.
+//! Access to S3-compatible object stores: the endpoint and credentials, which come from the environment, and the retries.
 //!
 //! | variable | meaning |
 //! |---|---|
@@ -8,6 +8,7 @@
 //! | `AWS_PROFILE` | The profile to use from that file. |
 //! | `AWS_REGION` | Defaults to `us-east-1`. |
 //! | `AWS_ENDPOINT_URL` | The endpoint of a store other than Amazon's. |
+//! | `HTTPS_PROXY`, `HTTP_PROXY`, `NO_PROXY` | See [`Proxies`]. |
 //!
 //! No other source of credentials is consulted: neither the default locations of a credentials file nor a cloud's metadata
 //! service.
@@ -16,20 +17,14 @@
 //! stores do not support bulk deletes.
 
 use std::path::PathBuf;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use std::{env, fs, io};
 
+use dancu_outbound::{Client, Error, Proxies, Timeouts};
 use dancu_runtime::tls::PublicTls;
 use futures::future::BoxFuture;
 use http_body_util::BodyExt;
-use hyper::client::conn::http1;
-use hyper::header::{HOST, HeaderValue};
-use hyper::{Request, Uri};
-use hyper_util::rt::TokioIo;
 use object_store::aws::{AmazonS3, AmazonS3Builder, AwsCredential, Checksum};
 use object_store::client::{
     ClientOptions, HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse,
@@ -37,16 +32,8 @@ use object_store::client::{
 };
 use object_store::retry::{RetryContext, RetryFailure, RetryPolicy};
 use object_store::{CredentialProvider, Extensions, PutMultipartOptions};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
-use tokio::time::{Instant, timeout};
-use tokio_util::task::AbortOnDropHandle;
 
-/// The timeout for establishing a connection.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// A request fails if no byte is transferred for this long. There is no overall timeout, because the link may be slow.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
+const TIMEOUTS: Timeouts = Timeouts { connect: Duration::from_secs(10), idle: Duration::from_secs(90) };
 
 /// The maximum delay before a part of a large object is retried.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
@@ -94,8 +81,11 @@ pub(super) fn configured(
     if let Some(endpoint) = endpoint {
         builder = builder.with_endpoint(endpoint).with_allow_http(clear);
     }
+
+    // Backups are encrypted before they are sent, so plain HTTP is allowed.
     let tls = if clear { None } else { Some(PublicTls::load().map_err(|error| error.to_string())?) };
-    Ok((builder, Transport { tls }))
+    let proxies = Proxies::from_variables(given).map_err(|error| error.to_string())?;
+    Ok((builder, Transport(Client { tls, proxies, timeouts: TIMEOUTS })))
 }
 
 /// A file with credentials that expire. Another program renews it.
@@ -184,18 +174,9 @@ impl RetryPolicy for RetryFor {
     }
 }
 
-/// Sends each request over its own connection, because requests are either large or infrequent.
-#[derive(Clone)]
-pub(super) struct Transport {
-    /// `None` for a plain HTTP endpoint. Backup data is already encrypted before it is sent.
-    tls: Option<PublicTls>,
-}
-
-impl std::fmt::Debug for Transport {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Transport").field("tls", &self.tls.is_some()).finish()
-    }
-}
+/// Sends the requests of `object_store` with dancu's HTTP client.
+#[derive(Clone, Debug)]
+pub(super) struct Transport(Client);
 
 impl HttpConnector for Transport {
     fn connect(&self, _options: &ClientOptions) -> object_store::Result<HttpClient> {
@@ -213,143 +194,24 @@ impl HttpService for Transport {
         Self: 'async_trait,
     {
         Box::pin(async move {
-            let uri = request.uri().clone();
-            let connected = timeout(CONNECT_TIMEOUT, self.connect(&uri)).await;
-            let stream = connected
-                .map_err(io::Error::from)
-                .flatten()
-                .map_err(|error| HttpError::new(HttpErrorKind::Connect, error))?;
-            exchange(stream, request).await
+            let body = request.body().clone().collect().await?.to_bytes();
+
+            let response = self.0.send(request.map(|_| body)).await.map_err(classify)?;
+            let response = response.read(usize::MAX).await.map_err(classify)?;
+            Ok(response.map(Into::into))
         })
     }
 }
 
-/// A connection, with or without TLS.
-trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
-
-impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
-
-impl Transport {
-    async fn connect(&self, uri: &Uri) -> io::Result<Box<dyn Stream>> {
-        let host = uri.host().ok_or_else(|| io::Error::other("the address of the store names no host"))?;
-        let secure = uri.scheme_str() == Some("https");
-        let port = uri.port_u16().unwrap_or(if secure { 443 } else { 80 });
-        let stream = TcpStream::connect((host.trim_matches(['[', ']']), port)).await?;
-        stream.set_nodelay(true)?;
-        match &self.tls {
-            Some(tls) => Ok(Box::new(tls.connect(host, stream).await?)),
-            None if secure => {
-                Err(io::Error::other("the store redirected to TLS: specify an https:// endpoint"))
-            }
-            None => Ok(Box::new(stream)),
-        }
-    }
-}
-
-/// Tracks when a byte was last transferred over a connection.
-struct IdleTimer {
-    started: Instant,
-    /// The time of the last transfer, in milliseconds after `started`.
-    last: AtomicU64,
-}
-
-impl Default for IdleTimer {
-    fn default() -> Self {
-        Self { started: Instant::now(), last: AtomicU64::new(0) }
-    }
-}
-
-impl IdleTimer {
-    fn reset(&self) {
-        let now = u64::try_from(self.started.elapsed().as_millis()).unwrap_or(u64::MAX);
-        self.last.store(now, Ordering::Relaxed);
-    }
-
-    /// Returns once nothing has been transferred for [`IDLE_TIMEOUT`].
-    async fn expired(&self) {
-        loop {
-            let ends = self.started + Duration::from_millis(self.last.load(Ordering::Relaxed)) + IDLE_TIMEOUT;
-            if Instant::now() >= ends {
-                return;
-            }
-            tokio::time::sleep_until(ends).await;
-        }
-    }
-}
-
-/// A connection that records each transfer in an [`IdleTimer`].
-struct Watched<S> {
-    stream: S,
-    idle: Arc<IdleTimer>,
-}
-
-impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        let read = ready!(Pin::new(&mut self.stream).poll_read(cx, buffer));
-        self.idle.reset();
-        Poll::Ready(read)
-    }
-}
-
-impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let written = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
-        self.idle.reset();
-        Poll::Ready(written)
-    }
-
-    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(cx)
-    }
-}
-
-/// Sends a request over a dedicated connection. Fails if the connection is idle for [`IDLE_TIMEOUT`].
-pub(super) async fn exchange(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    request: HttpRequest,
-) -> Result<HttpResponse, HttpError> {
-    let idle = Arc::new(IdleTimer::default());
-    tokio::select! {
-        sent = send(Watched { stream, idle: idle.clone() }, request) => sent,
-        () = idle.expired() => {
-            let text = format!("no data was transferred for {} s", IDLE_TIMEOUT.as_secs());
-            Err(HttpError::new(HttpErrorKind::Timeout, io::Error::new(io::ErrorKind::TimedOut, text)))
-        }
-    }
-}
-
-async fn send(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    request: HttpRequest,
-) -> Result<HttpResponse, HttpError> {
-    let failed = |error: hyper::Error| HttpError::new(HttpErrorKind::Interrupted, error);
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(failed)?;
-    // The connection task ends with this request, even if the request is canceled.
-    let _connection = AbortOnDropHandle::new(tokio::spawn(connection));
-    let response = sender.send_request(to_origin_form(request)?).await.map_err(failed)?;
-    let (parts, body) = response.into_parts();
-    let content = body.collect().await.map_err(failed)?.to_bytes();
-    Ok(HttpResponse::from_parts(parts, content.into()))
-}
-
-/// Converts a request to HTTP/1 origin form: the host goes into a header, and the request line has only the path.
-fn to_origin_form(request: HttpRequest) -> Result<HttpRequest, HttpError> {
-    let (mut parts, body) = request.into_parts();
-    let malformed = |error: hyper::http::Error| HttpError::new(HttpErrorKind::Request, error);
-    let host = parts.uri.authority().map_or("", |authority| authority.as_str());
-    let host = HeaderValue::from_str(host).map_err(|error| malformed(error.into()))?;
-    parts.headers.entry(HOST).or_insert(host);
-    let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
-    parts.uri = path.parse::<Uri>().map_err(|error| malformed(error.into()))?;
-    Ok(Request::from_parts(parts, body))
+/// `object_store` decides by an error's kind whether it may retry the request.
+fn classify(error: Error) -> HttpError {
+    let kind = match error {
+        Error::Connect(_) => HttpErrorKind::Connect,
+        Error::Interrupted(_) => HttpErrorKind::Interrupted,
+        Error::Stalled(_) => HttpErrorKind::Timeout,
+        Error::Invalid(_) | Error::TooLarge(_) => HttpErrorKind::Unknown,
+    };
+    HttpError::new(kind, io::Error::from(error))
 }
 
 #[cfg(test)]
@@ -424,30 +286,20 @@ mod tests {
         }
     }
 
-    /// A request on a slow link does not fail, however long it takes. A request on a stalled link does.
-    #[tokio::test(start_paused = true)]
-    async fn only_an_idle_connection_times_out() {
-        let (near, mut far) = tokio::io::duplex(1);
-        let idle = Arc::new(IdleTimer::default());
-        let mut watched = Watched { stream: near, idle: idle.clone() };
-        let started = Instant::now();
-        let slow = async {
-            for _ in 0..20 {
-                tokio::time::sleep(IDLE_TIMEOUT - Duration::from_secs(1)).await;
-                far.read_u8().await.unwrap();
-            }
-            std::future::pending::<()>().await;
-        };
-        let sent = async {
-            watched.write_all(&[0; 21]).await.unwrap();
-            std::future::pending::<()>().await;
-        };
-        tokio::select! {
-            () = idle.expired() => {}
-            () = slow => {}
-            () = sent => {}
-        }
-        let took = started.elapsed();
-        assert!(took > IDLE_TIMEOUT * 19 && took < IDLE_TIMEOUT * 22, "{took:?}");
+    #[tokio::test]
+    async fn configured_proxy_gets_the_requests() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let proxy = listener.local_addr().unwrap().to_string();
+        let store = open_with("bucket", |name| match name {
+            "AWS_ENDPOINT_URL" => Some("http://store.invalid".to_owned()),
+            "AWS_ACCESS_KEY_ID" | "AWS_SECRET_ACCESS_KEY" => Some("key".to_owned()),
+            "HTTP_PROXY" => Some(proxy.clone()),
+            _ => None,
+        });
+
+        let served = tokio::spawn(heads(listener, 1));
+        store.unwrap().delete(&Path::from("log/1")).await.unwrap();
+        let heads = served.await.unwrap();
+        assert!(heads[0].starts_with("delete http://store.invalid/bucket/log/1 "), "{heads:?}");
     }
 }

@@ -40,9 +40,14 @@ const CONSENSUS_LAYERS: [&str; 15] = [
     "testing",
 ];
 
-/// Crates that only one module may use, so that replacing them affects only that module.
-const OWNED: [(&str, &str); 4] =
-    [("rocksdb", "storage"), ("rcgen", "tls"), ("tokio_rustls", "tls"), ("x509_parser", "tls")];
+/// Crates that only these paths below `src` may use, so that replacing them affects nothing else.
+const OWNED: [(&str, &[&str]); 5] = [
+    ("rocksdb", &["store/storage", "encryption"]),
+    ("rcgen", &["runtime/tls", "outbound/tests"]),
+    ("tokio_rustls", &["runtime/tls", "outbound"]),
+    ("x509_parser", &["runtime/tls"]),
+    ("reqwest", &["outbound"]),
+];
 
 /// The parts of the standard library that the domain must not use, because it has no clock, disk or network. Its Cargo.toml
 /// excludes everything else.
@@ -106,12 +111,12 @@ pub fn state_through_raft(source: &Source) -> Vec<String> {
 
 /// Finds crates that are used outside the module that owns them.
 pub fn owned_crates(source: &Source) -> Vec<String> {
-    // This crate provides RocksDB's file system.
-    let is_exempt = |name: &str| name == "rocksdb" && source.top() == "encryption";
-    let foreign = OWNED.iter().filter(|(name, owner)| {
-        source.module() != *owner && !is_exempt(name) && has_word(&source.code, name)
-    });
-    foreign.map(|(name, owner)| format!("{}: only the module {owner} may name {name}", source.path)).collect()
+    let is_owner = |owner: &&str| source.path.starts_with(&format!("src/{owner}"));
+    OWNED
+        .iter()
+        .filter(|(name, owners)| !owners.iter().any(is_owner) && has_word(&source.code, name))
+        .map(|(name, owners)| format!("{}: only {} may name {name}", source.path, owners.join(" and ")))
+        .collect()
 }
 
 /// Finds unsafe code outside the bindings of RocksDB's file system. The lints of the workspace do not apply to that crate.

@@ -121,6 +121,7 @@ impl Certificates {
         Receiver {
             url,
             trust: TlsConfig::load(Some(self.file()), Some(self.agency())).unwrap(),
+            proxies: dancu_outbound::Proxies::default(),
             keys: state.keys().unwrap(),
             origin: "TAX".to_owned(),
             token: None,

@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use dancu_proto::store::{SnapshotFile, SnapshotManifest};
+use http_body_util::BodyExt as _;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
 use object_store::client::{
     ClientOptions, HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse,
     HttpService,
@@ -12,6 +15,7 @@ use object_store::client::{
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, copy, duplex, split};
 use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep, timeout};
+use tokio_util::task::AbortOnDropHandle;
 
 use super::store::Store;
 use super::*;
@@ -88,7 +92,13 @@ impl HttpService for Link {
         let ((client, near), (far, server)) = (duplex(PIECE), duplex(PIECE));
         tokio::spawn(self.clone().carry(near, far));
         tokio::spawn(self.store.clone().serve(server));
-        s3::exchange(client, request).await
+
+        let interrupted = |error| HttpError::new(HttpErrorKind::Interrupted, error);
+        let (mut sender, connection) = http1::handshake(TokioIo::new(client)).await.map_err(interrupted)?;
+        let _connection = AbortOnDropHandle::new(tokio::spawn(connection));
+        let (head, body) = sender.send_request(request).await.map_err(interrupted)?.into_parts();
+        let body = body.collect().await.map_err(interrupted)?.to_bytes();
+        Ok(HttpResponse::from_parts(head, body.into()))
     }
 }
 
