@@ -3,9 +3,9 @@
 //! An entry never changes. Whether its act has been annulled or corrected follows from the person's [facts](crate::facts) when it is
 //! read, so no other rule needs to know about the books. Each [`Index`] has a copy of the entry in the policy table.
 
-use dancu_proto::registry::{EndCause, Fact, FactKind, FactSource, PartialDate, WriteKind};
+use dancu_proto::registry::{CivilAct, EndCause, Fact, FactKind, FactSource, PartialDate, WriteKind};
 
-use crate::policy::PolicyKey;
+use crate::rows::{PolicyKey, RowKey, stored_as};
 use crate::text;
 
 /// The kinds of act, each with the names of the certificate that carries its number, in plain letters. A divorce has none, because its
@@ -29,6 +29,20 @@ pub enum Index<'a> {
     Office(&'a str),
     /// The entries about a record, newest first.
     Person(u64),
+}
+
+/// The entry at a position of an index.
+pub struct EntryKey<'a> {
+    pub index: Index<'a>,
+    pub position: &'a str,
+}
+
+impl RowKey for EntryKey<'_> {
+    stored_as!(Act(CivilAct));
+
+    fn untyped(&self) -> PolicyKey {
+        self.index.key(self.position)
+    }
 }
 
 impl Index<'_> {

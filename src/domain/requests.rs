@@ -32,13 +32,62 @@ use dancu_proto::registry::{
     ChangeRequestState as State, DecideChangeRequestRequest, ErrorReason, Operation, PartialDate, Person,
     PersonField, Rejection, SubmitChangeRequestRequest, UnitEdition, Write,
 };
+use dancu_proto::store::{Blank, ChangeRequestRow, PersonRequestsRow};
 
 use crate::policy::Licence;
 use crate::policy::check::line;
 use crate::policy::refusal::named;
 use crate::protection::{Veil, WHEREABOUTS};
+use crate::rows::{PolicyKey, RowKey, stored_as};
 use crate::units::{self, Territory};
 use crate::{access, validate};
+
+/// A change request, by its ID.
+pub struct ChangeRequestKey<'a>(pub &'a str);
+
+impl RowKey for ChangeRequestKey<'_> {
+    stored_as!(ChangeRequest(Box<ChangeRequestRow>));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::ChangeRequest(self.0.to_owned())
+    }
+}
+
+/// The open requests about a person, by the person's uid.
+pub struct RequestsOfKey(pub u64);
+
+impl RowKey for RequestsOfKey {
+    stored_as!(RequestsOf(PersonRequestsRow));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::RequestsOf(self.0)
+    }
+}
+
+/// The number of open requests that an agency has submitted, by the agency's ID.
+pub struct OpenRequestsKey<'a>(pub &'a str);
+
+impl RowKey for OpenRequestsKey<'_> {
+    stored_as!(OpenRequests(u32));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::OpenRequests(self.0.to_owned())
+    }
+}
+
+/// The presence of a request in a queue.
+pub struct QueuedKey<'a> {
+    pub queue: &'a str,
+    pub id: &'a str,
+}
+
+impl RowKey for QueuedKey<'_> {
+    stored_as!(Queued(Blank));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::Queued { queue: self.queue.to_owned(), id: self.id.to_owned() }
+    }
+}
 
 /// The maximum length of evidence and of a note.
 const TEXT_CHARS: usize = 1000;

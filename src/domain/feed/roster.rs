@@ -17,10 +17,10 @@
 
 use dancu_proto::registry::Feed;
 use dancu_proto::store::policy_row::Row;
-use dancu_proto::store::{RosterHead, RosterMember, Subscriber, SubscriptionRow};
+use dancu_proto::store::{Blank, RosterHead, RosterMember, Subscriber, SubscribersRow, SubscriptionRow};
 use dancu_sha256::Sha256;
 
-use crate::policy::PolicyKey;
+use crate::rows::{PolicyKey, RowKey, stored_as};
 
 /// The part of a key after the roster's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -29,6 +29,56 @@ pub enum Slot {
     Member(u64),
     Change { sequence: u64, member: u64 },
     Due { at_ms: u64, member: u64 },
+}
+
+/// The counters of a roster, by the roster's name.
+pub struct HeadKey<'a>(pub &'a str);
+
+impl RowKey for HeadKey<'_> {
+    stored_as!(RosterHead(RosterHead));
+
+    fn untyped(&self) -> PolicyKey {
+        key(self.0, Slot::Head)
+    }
+}
+
+/// A member of a roster.
+pub struct MemberKey<'a> {
+    pub roster: &'a str,
+    pub member: u64,
+}
+
+impl RowKey for MemberKey<'_> {
+    stored_as!(RosterMember(RosterMember));
+
+    fn untyped(&self) -> PolicyKey {
+        key(self.roster, Slot::Member(self.member))
+    }
+}
+
+/// A `Change` or `Due` row, whose key says everything.
+pub struct SlotKey<'a> {
+    pub roster: &'a str,
+    pub slot: Slot,
+}
+
+impl RowKey for SlotKey<'_> {
+    stored_as!(RosterEntry(Blank));
+
+    fn untyped(&self) -> PolicyKey {
+        key(self.roster, self.slot)
+    }
+}
+
+/// The subscriptions that may concern a record, by the record's uid.
+pub struct SubscribersKey(pub u64);
+
+impl RowKey for SubscribersKey {
+    stored_as!(Subscribers(SubscribersRow));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::Subscribers(self.0)
+    }
 }
 
 /// The name of a feed's roster. That of an agency's consents is the agency's id.
@@ -50,16 +100,19 @@ pub fn subscription(member: &RosterMember, now_ms: u64) -> Option<&SubscriptionR
     member.subscription.as_ref().filter(|it| !it.records.is_empty() && now_ms < member.until_ms)
 }
 
+#[deprecated(note = "read a `MemberKey`")]
 pub fn member_in(row: Option<Row>) -> Option<RosterMember> {
-    if let Some(Row::RosterMember(member)) = row { Some(member) } else { None }
+    row.and_then(MemberKey::from_row)
 }
 
+#[deprecated(note = "read a `SubscribersKey`")]
 pub fn subscribers_in(row: Option<Row>) -> Vec<Subscriber> {
-    if let Some(Row::Subscribers(row)) = row { row.subscribers } else { Vec::new() }
+    row.and_then(SubscribersKey::from_row).unwrap_or_default().subscribers
 }
 
+#[deprecated(note = "read a `HeadKey`")]
 pub fn head_in(row: Option<Row>) -> RosterHead {
-    if let Some(Row::RosterHead(head)) = row { head } else { RosterHead::default() }
+    row.and_then(HeadKey::from_row).unwrap_or_default()
 }
 
 pub fn key(roster: &str, slot: Slot) -> PolicyKey {

@@ -14,11 +14,12 @@ use dancu_proto::registry::{
 use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{PersonRow, RosterMember, SubscriptionRow};
 
-use super::roster::{self, Slot};
+use super::roster::{self, MemberKey, SubscribersKey};
 use super::{PersonChange, Scope};
 use crate::credential::{carries_personal_id, verdict_as_presented};
 use crate::policy::{PolicyKey, check};
 use crate::protection::Resend;
+use crate::rows::RowKey;
 use crate::{date, validate};
 
 /// The most years that a subscription lasts.
@@ -36,6 +37,13 @@ pub trait Subscribed {
 
     /// The current state of a row of the policy table.
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<Row>, Self::Error>;
+    /// The current value of a typed key.
+    fn row<K: RowKey>(&self, key: &K) -> Result<Option<K::Value>, Self::Error>
+    where
+        Self: Sized,
+    {
+        key.read_with(|key| self.policy_row(key))
+    }
     /// The veiled version at a revision of this record, or of the one that it had been merged into; `None` if it is sealed.
     fn survivor_at(&self, uid: u64, revision: u64) -> Result<Option<PersonRow>, Self::Error>;
     /// Whether a record had the same standing and was not merged from `since` to `until`, including in its sealed versions.
@@ -83,10 +91,10 @@ impl Scope {
         let Some(&Person { uid, record_revision: revision, .. }) = change.after.person.as_ref() else {
             return Ok(());
         };
-        let subscribers = roster::subscribers_in(sight.policy_row(&PolicyKey::Subscribers(uid))?);
+        let subscribers = sight.row(&SubscribersKey(uid))?.unwrap_or_default().subscribers;
         for subscriber in subscribers.iter().filter(|it| it.roster == roster::name_of(&self.feed)) {
-            let key = roster::key(&subscriber.roster, Slot::Member(subscriber.member));
-            let member = roster::member_in(sight.policy_row(&key)?).unwrap_or_default();
+            let key = MemberKey { roster: &subscriber.roster, member: subscriber.member };
+            let member = sight.row(&key)?.unwrap_or_default();
             let Some(subscription) = roster::subscription(&member, self.now_ms) else { continue };
             // A merge changes both of a subscription's records.
             let mut of_revision = items.iter().rev().take_while(|item| item.revision == revision);

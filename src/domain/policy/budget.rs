@@ -16,6 +16,8 @@ use dancu_proto::store::{CallsRow, GuessRow};
 use dancu_sha256::Sha256;
 use prost::Message;
 
+use crate::rows::{PolicyKey, RowKey, stored_as};
+
 /// The default guess budget per person, for agencies that do not set one.
 const DEFAULT_GUESSES: u32 = 10;
 
@@ -26,6 +28,48 @@ pub const GUESS_WINDOW_MS: u64 = 30 * DAY_MS;
 pub const EVERYONE: u64 = 0;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// An agency's failed verification attempts for one person, or its lifted periods for [`EVERYONE`].
+#[doc(hidden)]
+pub struct GuessesKey<'a> {
+    pub agency: &'a str,
+    pub uid: u64,
+}
+
+impl RowKey for GuessesKey<'_> {
+    stored_as!(Guesses(GuessRow));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::Guesses(self.agency.to_owned(), self.uid)
+    }
+}
+
+/// The calls that an agency has reserved, by the agency's ID.
+#[doc(hidden)]
+pub struct CallsKey<'a>(pub &'a str);
+
+impl RowKey for CallsKey<'_> {
+    stored_as!(Calls(CallsRow));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::Calls(self.0.to_owned())
+    }
+}
+
+/// How much of a daily share a restricted node has used.
+#[doc(hidden)]
+pub struct ShareKey<'a> {
+    pub node_id: u64,
+    pub share: &'a str,
+}
+
+impl RowKey for ShareKey<'_> {
+    stored_as!(Calls(CallsRow));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::Share(self.node_id, self.share.to_owned())
+    }
+}
 
 /// The number of failed verification attempts that an agency may make for one person.
 pub fn guesses_of(agency: &Agency) -> usize {

@@ -9,8 +9,10 @@ use dancu_proto::registry::{AccessPolicy, Agency, ApplyPoliciesRequest, Feed, Pr
 use dancu_proto::store::TokenKeyRow;
 use dancu_proto::store::policy_row::Row;
 
+use super::keys::{AccessPolicyKey, AgencyKey, FeedKey, IssuerKey, ProcedureKey, TokenSecretKey};
 use super::{Policies, PolicyKey, check, issuers, token};
 use crate::feed;
+use crate::rows::RowKey;
 
 /// The maximum number of items of each kind in one request.
 const MAX_ITEMS: usize = 1000;
@@ -32,8 +34,7 @@ fn agency_row(policies: &Policies, agency: &Agency) -> Result<Put, Rejection> {
     check::agency(agency, policies)?;
     let before = policies.agency(&agency.agency_id).map(|agency| Agency::clone(agency)).unwrap_or_default();
     let Agency { suspended, suspended_because, .. } = before;
-    let agency = Agency { suspended, suspended_because, ..agency.clone() };
-    Ok((PolicyKey::Agency(agency.agency_id.clone()), Row::Agency(agency)))
+    Ok(AgencyKey(&agency.agency_id).entry(Agency { suspended, suspended_because, ..agency.clone() }))
 }
 
 /// Validates a procedure and returns its row.
@@ -42,7 +43,7 @@ fn agency_row(policies: &Policies, agency: &Agency) -> Result<Put, Rejection> {
 /// The first rule that it breaks.
 pub fn procedure(procedure: &Procedure) -> Result<Put, Rejection> {
     check::procedure(procedure)?;
-    Ok((PolicyKey::Procedure(procedure.procedure_code.clone()), Row::Procedure(procedure.clone())))
+    Ok(ProcedureKey(&procedure.procedure_code).entry(procedure.clone()))
 }
 
 /// Validates a policy and returns its row.
@@ -51,7 +52,7 @@ pub fn procedure(procedure: &Procedure) -> Result<Put, Rejection> {
 /// The first rule that it breaks.
 pub fn policy(policy: &AccessPolicy) -> Result<Put, Rejection> {
     check::policy(policy)?;
-    Ok((PolicyKey::Policy(policy.name.clone()), Row::Policy(policy.clone())))
+    Ok(AccessPolicyKey(&policy.name).entry(policy.clone()))
 }
 
 /// Validates a change feed, checks that its agency is authorized to receive it, and returns its row.
@@ -63,12 +64,12 @@ pub fn feed(policies: &Policies, asked: &Feed, now_ms: u64) -> Result<Put, Rejec
     let licence = policies.covering(&asked.agency_id, &feed::context(asked, None), now_ms)?;
     licence.may_read(&asked.fields().collect::<Vec<_>>(), "feed.fields")?;
     feed::Scope::new(asked.clone(), licence, now_ms)?;
-    Ok((PolicyKey::Feed(asked.name.clone()), Row::Feed(asked.clone())))
+    Ok(FeedKey(&asked.name).entry(asked.clone()))
 }
 
 /// The tombstone row for a deleted change feed.
 pub fn deleted_feed(name: &str) -> Put {
-    (PolicyKey::Feed(name.to_owned()), Row::Feed(Feed { name: name.to_owned(), ..Feed::default() }))
+    FeedKey(name).entry(Feed { name: name.to_owned(), ..Feed::default() })
 }
 
 /// Whether a feed row is a tombstone. An existing feed always has an agency.
@@ -112,7 +113,7 @@ pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap
     }
     for (i, item) in issuers.iter().enumerate() {
         issuers::check_issuer(item, &format!("issuers[{i}]"))?;
-        take(&mut after, (PolicyKey::Issuer(item.name.clone()), Row::Issuer(item.clone())));
+        take(&mut after, IssuerKey(&item.name).entry(item.clone()));
     }
     for (i, item) in agencies.iter().enumerate() {
         let describe = |cause: Message| api::PolicyInvalidAgency { agency_id: &item.agency_id, cause };
@@ -127,7 +128,7 @@ pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap
         }
         if after.has_policy(name) {
             let deleted = AccessPolicy { name: name.clone(), ..AccessPolicy::default() };
-            take(&mut after, (PolicyKey::Policy(name.clone()), Row::Policy(deleted)));
+            take(&mut after, AccessPolicyKey(name).entry(deleted));
         }
     }
     issuers::check_all(&after).map(|()| rows)
@@ -160,7 +161,7 @@ pub fn with_token_keys(
         };
         let agency_id = agency.agency_id.clone();
         let row = TokenKeyRow { agency_id: agency_id.clone(), key: key.into(), changed_at_ms: 0 };
-        rows.insert(PolicyKey::TokenKey(agency_id), Row::TokenKey(row));
+        rows.extend([TokenSecretKey(&agency_id).entry(row)]);
     }
     Ok(rows)
 }

@@ -18,6 +18,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `mod.rs` | holds all policies in memory and computes the permissions of a call |
+//! | `keys.rs` | the keys of the rows that store policies and consents |
 //! | `licence.rs` | the permissions of a call, and the checks against them |
 //! | `writes.rs` | the permissions that a write needs |
 //! | `papers.rs` | permissions by document type |
@@ -44,6 +45,8 @@ pub mod change;
 pub mod check;
 mod explain;
 mod issuers;
+#[doc(hidden)]
+pub mod keys;
 mod licence;
 #[cfg(test)]
 mod narrowing_tests;
@@ -61,6 +64,7 @@ mod writes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+pub use crate::rows::PolicyKey;
 pub use explain::explain;
 pub(crate) use licence::is_unconfirmed;
 pub use licence::{Licence, is_sensitive, is_sensitive_attribute};
@@ -81,71 +85,7 @@ use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{PolicyRow, Recovery};
 
 use super::access;
-use super::feed::roster::Slot;
 use super::fields::{Fields, Set};
-
-/// The key of a row in the policy table.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum PolicyKey {
-    /// An agency, by its id.
-    Agency(String),
-    /// A procedure, by its code.
-    Procedure(String),
-    /// A policy, by its name.
-    Policy(String),
-    /// A consent, by its id.
-    Consent(String),
-    /// The same consent, by person and id.
-    ConsentOf(u64, String),
-    /// An agency's failed verification attempts for one person.
-    Guesses(String, u64),
-    /// The calls that an agency has reserved.
-    Calls(String),
-    /// The people whom an officer has read under a policy.
-    OfficerReads {
-        /// The id of the agency.
-        agency: String,
-        /// The officer's staff ID.
-        officer: String,
-        /// The name of the policy.
-        policy: String,
-    },
-    /// A change request, by its ID.
-    ChangeRequest(String),
-    /// The open change requests about a person.
-    RequestsOf(u64),
-    /// The number of open change requests that an agency has submitted.
-    OpenRequests(String),
-    /// A change request in a queue.
-    Queued {
-        /// The name of the queue.
-        queue: String,
-        /// The ID of the request.
-        id: String,
-    },
-    /// A change feed, by its name.
-    Feed(String),
-    /// The key of an agency's tokens.
-    TokenKey(String),
-    /// The state of the cluster's recovery. There is at most one such row.
-    Recovery,
-    /// The limits on nodes that do not vote. There is at most one such row.
-    Restriction,
-    /// How much of a daily share a node has used, by the node's id and the name of the share.
-    Share(u64, String),
-    /// A row of a roster, by the roster's name.
-    #[doc(hidden)]
-    Roster(String, Slot),
-    /// The subscriptions that may concern a record.
-    #[doc(hidden)]
-    Subscribers(u64),
-    /// An issuer of officers' tokens, by its name.
-    #[doc(hidden)]
-    Issuer(String),
-    /// A row of the register books.
-    #[doc(hidden)]
-    Book(String),
-}
 
 /// The purpose that matches all purposes.
 const ANY: &str = "*";

@@ -11,8 +11,8 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{AccessPolicy, ErrorReason, Rejection, RequestContext};
 use dancu_proto::store::OfficerReadsRow;
 
-use super::PolicyKey;
 use crate::date;
+use crate::rows::{PolicyKey, RowKey, stored_as};
 
 /// The highest limit. Each new person rewrites the officer's row, so the row must stay small.
 pub const MAX_PEOPLE_PER_DAY: u32 = 5000;
@@ -32,6 +32,25 @@ pub struct DailyLimit {
     pub people: u32,
 }
 
+/// The people whom a call's officer has read under a policy.
+#[doc(hidden)]
+pub struct OfficerReadsKey<'a> {
+    pub context: &'a RequestContext,
+    pub policy: &'a str,
+}
+
+impl RowKey for OfficerReadsKey<'_> {
+    stored_as!(OfficerReads(OfficerReadsRow));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::OfficerReads {
+            agency: self.context.agency_id.clone(),
+            officer: self.context.officer_id.clone(),
+            policy: self.policy.to_owned(),
+        }
+    }
+}
+
 impl DailyLimit {
     /// The limit of a policy, if it has one.
     pub fn of(policy: &AccessPolicy) -> Option<Self> {
@@ -41,11 +60,7 @@ impl DailyLimit {
 
     /// The key of the row for the context's officer.
     pub fn key(&self, context: &RequestContext) -> PolicyKey {
-        PolicyKey::OfficerReads {
-            agency: context.agency_id.clone(),
-            officer: context.officer_id.clone(),
-            policy: self.policy.clone(),
-        }
+        OfficerReadsKey { context, policy: &self.policy }.untyped()
     }
 
     /// Adds people to an officer's row. Returns the new row, or `None` if all of them have been counted today.

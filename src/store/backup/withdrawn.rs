@@ -43,7 +43,9 @@ use dancu_domain::command::Alias;
 use dancu_domain::credential::verdict_for;
 use dancu_domain::date::{day_in_viet_nam, surely_before};
 use dancu_domain::level::HIGHEST;
-use dancu_domain::policy::{KEY_BYTES, Policies, PolicyKey};
+use dancu_domain::policy::keys::TokenSecretKey;
+use dancu_domain::policy::{KEY_BYTES, Policies};
+use dancu_domain::rows::RowKey;
 use dancu_proto::cluster::Member;
 use dancu_proto::registry::{
     AccessPolicy, Agency, AgencyOfficer, ApplyPoliciesRequest, ConsentRecord, Credential, CredentialStatus,
@@ -51,7 +53,6 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::entry::Payload;
-use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{
@@ -292,8 +293,8 @@ impl Since {
         let latest: BTreeMap<&String, &TokenKeyRow> =
             by_time.into_iter().map(|row| (&row.agency_id, row)).collect();
         let rows = latest.values().map(|row| {
-            let stored = PolicyRow { row: Some(Row::TokenKey(TokenKeyRow::clone(row))) };
-            (PolicyKey::TokenKey(row.agency_id.clone()), stored)
+            let (key, row) = TokenSecretKey(&row.agency_id).entry(TokenKeyRow::clone(row));
+            (key, PolicyRow { row: Some(row) })
         });
         let last = state.last_applied().unwrap_or_default();
         let log_id = Some(LogId { index: last.index + 1, ..last });

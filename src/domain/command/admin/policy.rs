@@ -25,8 +25,11 @@ use crate::command::transaction::rosters::Rosters;
 use crate::command::view::{Counters, Decision, Effect, Step, Stop, View, decision};
 use crate::feed::with_first_revision;
 use crate::level::{CHANGES, VERSION_4, VERSION_6};
-use crate::policy::officers::DailyLimit;
+use crate::policy::budget::{CallsKey, GuessesKey};
+use crate::policy::keys::{AgencyKey, ConsentKey, ConsentOfKey};
+use crate::policy::officers::{DailyLimit, OfficerReadsKey};
 use crate::policy::{Licence, PolicyKey, budget, change, check};
+use crate::rows::RowKey;
 
 /// Creates or replaces an agency, a procedure, a policy or a change feed, or deletes a change feed.
 pub(crate) fn put<V: View>(at: &CommandContext<'_, V>, put: &PutPolicyItem) -> Step<V, Decision> {
@@ -64,7 +67,7 @@ pub(crate) fn suspend<V: View>(
     let before = agency(at, &asked.agency_id, NAMED)?;
     let suspended_because = if asked.suspended { asked.because.clone() } else { String::new() };
     let agency = Agency { suspended: asked.suspended, suspended_because, ..Agency::clone(&before) };
-    replace(at, [(PolicyKey::Agency(asked.agency_id.clone()), Row::Agency(agency))])
+    replace(at, [AgencyKey(&asked.agency_id).entry(agency)])
 }
 
 /// The rejection for an unknown agency: `NAMED` if an operator specified it, `CHARGED` if the command charges its budgets.
@@ -122,11 +125,7 @@ pub(crate) fn licence<V: View>(
 }
 
 fn consent<V: View>(view: &V, id: &str) -> Step<V, Option<ConsentRecord>> {
-    let row = view.policy_row(&PolicyKey::Consent(id.to_owned())).map_err(Stop::View)?;
-    Ok(row.and_then(|row| match row.row {
-        Some(Row::Consent(consent)) => Some(consent),
-        _ => None,
-    }))
+    ConsentKey(id).read(view).map_err(Stop::View)
 }
 
 /// Records a consent. Repeating it changes nothing.
@@ -186,10 +185,9 @@ pub(crate) fn withdraw<V: View>(at: &CommandContext<'_, V>, id: &str) -> Step<V,
 
 /// Writes both rows of a consent, by its id and by its person, and tells the agency's feeds.
 fn put_consent<V: View>(at: &CommandContext<'_, V>, record: ConsentRecord) -> Step<V, Decision> {
-    let (mut rows, id) = (Rosters::new(at.view, at.counters.time_ms), &record.consent_id);
-    for key in [PolicyKey::Consent(id.clone()), PolicyKey::ConsentOf(record.person_uid, id.clone())] {
-        rows.put(key, Some(Row::Consent(record.clone())));
-    }
+    let mut rows = Rosters::new(at.view, at.counters.time_ms);
+    rows.put(&ConsentKey(&record.consent_id), Some(record.clone()));
+    rows.put(&ConsentOfKey { uid: record.person_uid, id: &record.consent_id }, Some(record.clone()));
     if at.counters.level >= VERSION_6 {
         rows.add_consent(&record).map_err(Stop::View)?;
     }
@@ -208,8 +206,8 @@ pub(crate) fn charge<V: View>(at: &CommandContext<'_, V>, charge: &ChargeGuesses
     }
     let lifted = lifted_periods(at, &agency)?;
     for person in &charge.people {
-        let key = PolicyKey::Guesses(agency.agency_id.clone(), person.person_uid);
-        let row = guesses(at, &key)?.and_then(|row| budget::without_lifted(row, &lifted));
+        let key = GuessesKey { agency: &agency.agency_id, uid: person.person_uid };
+        let row = key.read(at.view).map_err(Stop::View)?.and_then(|row| budget::without_lifted(row, &lifted));
         let (after, spent) = budget::charge(row.clone(), &person.claims, most, at.counters.time_ms);
         charged_for.refused.push(spent);
         let held = after.as_ref().or(row.as_ref());
@@ -218,27 +216,15 @@ pub(crate) fn charge<V: View>(at: &CommandContext<'_, V>, charge: &ChargeGuesses
             if at.counters.level >= VERSION_4 {
                 budget::date_attempts(&mut after, row, &lifted, at.counters.time_ms);
             }
-            effects.push(put_guesses(key, after));
+            effects.push(key.put(after));
         }
     }
     Ok(decision(effects, Reply::Charged(charged_for), at.counters))
 }
 
-fn guesses<V: View>(at: &CommandContext<'_, V>, key: &PolicyKey) -> Step<V, Option<GuessRow>> {
-    let row = at.view.policy_row(key).map_err(Stop::View)?;
-    Ok(row.and_then(|row| match row.row {
-        Some(Row::Guesses(row)) => Some(row),
-        _ => None,
-    }))
-}
-
-fn put_guesses(key: PolicyKey, row: GuessRow) -> Effect {
-    Effect::PutPolicy { key, row: PolicyRow { row: Some(Row::Guesses(row)) } }
-}
-
 fn lifted_periods<V: View>(at: &CommandContext<'_, V>, agency: &Agency) -> Step<V, Vec<LiftedPeriod>> {
-    let key = PolicyKey::Guesses(agency.agency_id.clone(), budget::EVERYONE);
-    Ok(guesses(at, &key)?.unwrap_or_default().lifted)
+    let key = GuessesKey { agency: &agency.agency_id, uid: budget::EVERYONE };
+    Ok(key.read(at.view).map_err(Stop::View)?.unwrap_or_default().lifted)
 }
 
 /// Lifts an agency's failed attempts of a period, for all people.
@@ -252,8 +238,8 @@ fn lift_period<V: View>(
         return Stop::rejected(ErrorReason::FieldInvalid, "period", api::LIFT_PERIOD_EMPTY);
     };
     let changed = lifted != before;
-    let key = PolicyKey::Guesses(agency.agency_id.clone(), budget::EVERYONE);
-    let effects = changed.then(|| put_guesses(key, GuessRow { lifted, ..GuessRow::default() }));
+    let key = GuessesKey { agency: &agency.agency_id, uid: budget::EVERYONE };
+    let effects = changed.then(|| key.put(GuessRow { lifted, ..GuessRow::default() }));
     let reply = Reply::Lifted(LiftedGuesses { person_uid: 0, changed });
     Ok(decision(Vec::from_iter(effects), reply, at.counters))
 }
@@ -271,28 +257,21 @@ pub(crate) fn lift<V: View>(at: &CommandContext<'_, V>, asked: &LiftGuessesReque
         Err(Stop::Rejected(why)) if why.reason() == ErrorReason::PersonNotFound => 0,
         found => found?,
     };
-    let key = PolicyKey::Guesses(agency.agency_id.clone(), person_uid);
+    let key = GuessesKey { agency: &agency.agency_id, uid: person_uid };
     let lifted = lifted_periods(at, &agency)?;
-    let row = guesses(at, &key)?.and_then(|row| budget::without_lifted(row, &lifted));
+    let row = key.read(at.view).map_err(Stop::View)?.and_then(|row| budget::without_lifted(row, &lifted));
     let changed = person_uid != budget::EVERYONE && budget::live(row, at.counters.time_ms).is_some();
-    let effects = if changed { vec![put_guesses(key, GuessRow::default())] } else { Vec::new() };
+    let effects = if changed { vec![key.put(GuessRow::default())] } else { Vec::new() };
     Ok(decision(effects, Reply::Lifted(LiftedGuesses { person_uid, changed }), at.counters))
 }
 
 /// Reserves calls from today's quota.
 pub(crate) fn reserve<V: View>(at: &CommandContext<'_, V>, calls: u64) -> Step<V, Decision> {
     let agency = agency(at, &at.origin.context.agency_id, CHARGED)?;
-    let key = PolicyKey::Calls(agency.agency_id.clone());
-    let row = match at.view.policy_row(&key).map_err(Stop::View)?.and_then(|row| row.row) {
-        Some(Row::Calls(row)) => Some(row),
-        _ => None,
-    };
+    let key = CallsKey(&agency.agency_id);
+    let row = key.read(at.view).map_err(Stop::View)?;
     let (after, calls, until_ms) = budget::reserve(row, calls, agency.calls_per_day, at.counters.time_ms);
-    let effects = if calls == 0 {
-        Vec::new()
-    } else {
-        vec![Effect::PutPolicy { key, row: PolicyRow { row: Some(Row::Calls(after)) } }]
-    };
+    let effects = if calls == 0 { Vec::new() } else { vec![key.put(after)] };
     Ok(decision(effects, Reply::Reserved(ReservedCalls { calls, until_ms }), at.counters))
 }
 
@@ -302,13 +281,10 @@ pub(crate) fn count_reads<V: View>(at: &CommandContext<'_, V>, reads: &CountRead
     let named = policies.policies().filter(|policy| reads.policies.contains(&policy.name));
     let mut effects = Vec::new();
     for limit in named.filter_map(DailyLimit::of) {
-        let key = limit.key(at.origin.context);
-        let row = match at.view.policy_row(&key).map_err(Stop::View)?.and_then(|row| row.row) {
-            Some(Row::OfficerReads(row)) => Some(row),
-            _ => None,
-        };
+        let key = OfficerReadsKey { context: at.origin.context, policy: &limit.policy };
+        let row = key.read(at.view).map_err(Stop::View)?;
         if let Some(after) = limit.count(row, &reads.people, at.counters.time_ms)? {
-            effects.push(Effect::PutPolicy { key, row: PolicyRow { row: Some(Row::OfficerReads(after)) } });
+            effects.push(key.put(after));
         }
     }
     Ok(decision(effects, Reply::ReadsCounted(Blank {}), at.counters))

@@ -10,12 +10,12 @@
 
 use dancu_messages::api;
 use dancu_proto::registry::ErrorReason;
-use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::reply::Reply;
-use dancu_proto::store::{BeginCluster, PolicyRow, Recovery};
+use dancu_proto::store::{BeginCluster, Recovery};
 
-use crate::command::view::{Counters, Decision, Effect, Step, Stop, View, decision, next};
-use crate::policy::PolicyKey;
+use crate::command::view::{Counters, Decision, Step, Stop, View, decision, next};
+use crate::policy::keys::RecoveryKey;
+use crate::rows::RowKey;
 
 /// The number of revisions that a cluster skipped before cluster version 4. Nodes still replay such commands.
 const SKIPPED_REVISIONS: u64 = 1_000_000_000_000;
@@ -47,7 +47,7 @@ pub(crate) fn begin<V: View>(counters: Counters, begin: &BeginCluster) -> Step<V
         confirmed_at_ms: 0,
     };
     let counters = Counters { revision, next_person_uid, ..counters };
-    Ok(decision(vec![put(recovery)], Reply::PolicyChanged(true), counters))
+    Ok(decision(vec![RecoveryKey.put(recovery)], Reply::PolicyChanged(true), counters))
 }
 
 /// Confirms the recovery, so that the cluster serves agencies. Repeating it changes nothing.
@@ -58,12 +58,8 @@ pub(crate) fn confirm<V: View>(view: &V, counters: Counters) -> Step<V, Decision
     };
     let is_new = recovery.confirmed_at_ms == 0;
     let confirmed = || Recovery { confirmed_at_ms: counters.time_ms.max(1), ..Recovery::clone(&recovery) };
-    let effects = if is_new { vec![put(confirmed())] } else { Vec::new() };
+    let effects = if is_new { vec![RecoveryKey.put(confirmed())] } else { Vec::new() };
     Ok(decision(effects, Reply::PolicyChanged(is_new), counters))
-}
-
-fn put(recovery: Recovery) -> Effect {
-    Effect::PutPolicy { key: PolicyKey::Recovery, row: PolicyRow { row: Some(Row::Recovery(recovery)) } }
 }
 
 #[cfg(test)]

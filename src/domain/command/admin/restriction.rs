@@ -3,12 +3,13 @@
 use dancu_messages::api;
 use dancu_proto::cluster::{NodeAssignment, Restriction};
 use dancu_proto::registry::ErrorReason;
-use dancu_proto::store::policy_row::Row;
 
 use super::policy;
 use crate::command::transaction::context::CommandContext;
 use crate::command::view::{Decision, Step, Stop, View};
-use crate::policy::{PolicyKey, check};
+use crate::policy::check;
+use crate::policy::keys::RestrictionKey;
+use crate::rows::RowKey;
 
 /// The maximum number of agencies that one assignment names.
 const MAX_AGENCIES: usize = 200;
@@ -50,7 +51,7 @@ pub(crate) fn withdraw_keys<V: View>(at: &CommandContext<'_, V>, node_id: u64) -
 fn change<V: View>(at: &CommandContext<'_, V>, edit: impl FnOnce(&mut Restriction)) -> Step<V, Decision> {
     let mut restriction = at.view.policies().restriction().clone();
     edit(&mut restriction);
-    policy::replace(at, [(PolicyKey::Restriction, Row::Restriction(restriction))])
+    policy::replace(at, [RestrictionKey.entry(restriction)])
 }
 
 fn normalize<T: Ord>(set: &mut Vec<T>) {

@@ -6,14 +6,15 @@
 
 use dancu_messages::api;
 use dancu_proto::registry::{ErrorReason, Person};
+use dancu_proto::store::Command;
 use dancu_proto::store::command::Op;
-use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::reply::Reply;
-use dancu_proto::store::{Command, PolicyRow};
 
 use crate::command::transaction::context::CommandContext;
 use crate::command::view::{Decision, Effect, Step, Stop, View};
-use crate::policy::{Policies, PolicyKey, budget};
+use crate::policy::Policies;
+use crate::policy::budget::{self, ShareKey};
+use crate::rows::RowKey;
 use crate::units;
 
 /// A node gets an agency's daily quota divided by this number.
@@ -46,16 +47,13 @@ pub(crate) fn charge<V: View>(
     let Some(Cost { share, amount, limit }) = cost(at, &policies, &sender.learner, command, &decision) else {
         return Ok(decision);
     };
-    let key = PolicyKey::Share(sender.node_id, share);
-    let used = match at.view.policy_row(&key).map_err(Stop::View)?.and_then(|row| row.row) {
-        Some(Row::Calls(used)) => Some(used),
-        _ => None,
-    };
+    let key = ShareKey { node_id: sender.node_id, share: &share };
+    let used = key.read(at.view).map_err(Stop::View)?;
     let (used, granted, _) = budget::reserve(used, amount, limit, at.counters.time_ms);
     if granted < amount {
         return Stop::rejected(ErrorReason::NotReady, "", api::NODE_SHARE_USED);
     }
-    decision.effects.push(Effect::PutPolicy { key, row: PolicyRow { row: Some(Row::Calls(used)) } });
+    decision.effects.push(key.put(used));
     Ok(decision)
 }
 

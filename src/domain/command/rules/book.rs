@@ -1,14 +1,13 @@
 //! Enters a new civil act into its office's [register book](crate::book). A repeated or corrected act keeps its entry.
 
 use dancu_proto::registry::{CivilAct, Doubt, WriteKind};
-use dancu_proto::store::PolicyRow;
-use dancu_proto::store::policy_row::Row;
 
-use crate::book::{self, Index};
+use crate::book::{self, EntryKey, Index};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Effect, Step, Stop, View};
 use crate::date::day_in_viet_nam;
 use crate::level::VERSION_6;
+use crate::rows::RowKey;
 
 /// A number that is further ahead of its book than this may be mistyped. The book continues from it only once the next number is given.
 const MAX_LEAP: u32 = 50;
@@ -26,11 +25,8 @@ pub(crate) fn enter<V: View>(people: &mut Drafts<'_, V>) -> Step<V, Vec<Effect>>
     (act.agency_id, act.year) = (office.clone(), given.map_or(this_year, |(_, year)| year));
 
     let book = Index::Book(office, people.kind, act.year);
-    let read = |position: &str| people.view.policy_row(&book.key(position)).map_err(Stop::View);
-    let highest = match read("")?.and_then(|it| it.row) {
-        Some(Row::Act(last)) => last.number,
-        _ => 0,
-    };
+    let read = |position: &str| EntryKey { index: book, position }.read(people.view).map_err(Stop::View);
+    let highest = read("")?.map_or(0, |last| last.number);
     act.number = given.map_or(highest.saturating_add(1), |(number, _)| number);
     let is_taken = |number: u32| read(&format!("{number:010}")).map(|row| row.is_some());
     while given.is_none() && is_taken(act.number)? {
@@ -48,11 +44,10 @@ pub(crate) fn enter<V: View>(people: &mut Drafts<'_, V>) -> Step<V, Vec<Effect>>
         people.doubts.push((Doubt::NumberUsed, "source"));
     }
     let dated = format!("{:016x}{:08x}", !revision, !position);
-    let mut keys = vec![book.key(&numbered), Index::Office(office).key(&dated)];
-    keys.extend(act.person_uids.iter().map(|uid| Index::Person(*uid).key(&dated)));
-    keys.extend((act.number > highest && !leaps).then(|| book.key("")));
-    let row = PolicyRow { row: Some(Row::Act(act)) };
-    Ok(keys.into_iter().map(|key| Effect::PutPolicy { key, row: row.clone() }).collect())
+    let mut places = vec![(book, numbered.as_str()), (Index::Office(office), &dated)];
+    places.extend(act.person_uids.iter().map(|uid| (Index::Person(*uid), dated.as_str())));
+    places.extend((act.number > highest && !leaps).then_some((book, "")));
+    Ok(places.into_iter().map(|(index, position)| EntryKey { index, position }.put(act.clone())).collect())
 }
 
 /// The entry without its office and number.

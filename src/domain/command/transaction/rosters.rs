@@ -7,8 +7,8 @@ use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{Blank, Ending, PolicyRow, RosterHead, RosterMember, Subscriber, SubscribersRow};
 
 use crate::command::view::{Effect, View};
-use crate::feed::roster::{Slot, head_in, key, member_in, number_of, subscribers_in};
-use crate::policy::PolicyKey;
+use crate::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey, number_of};
+use crate::rows::{PolicyKey, RowKey};
 
 /// A time that has just passed gets a row too, because a reader's clock may be behind the leader's.
 const CLOCK_SKEW_MS: u64 = 86_400_000;
@@ -33,28 +33,28 @@ impl<'a, V: View> Rosters<'a, V> {
     }
 
     /// Writes or deletes a row of the policy table.
-    pub(crate) fn put(&mut self, key: PolicyKey, row: Option<Row>) {
-        self.rows.insert(key, row);
+    pub(crate) fn put<K: RowKey>(&mut self, key: &K, value: Option<K::Value>) {
+        self.rows.insert(key.untyped(), value.map(K::to_row));
     }
 
-    fn row(&self, key: &PolicyKey) -> Result<Option<Row>, V::Error> {
-        match self.rows.get(key) {
-            Some(row) => Ok(row.clone()),
-            None => Ok(self.view.policy_row(key)?.and_then(|row| row.row)),
+    fn row<K: RowKey>(&self, key: &K) -> Result<Option<K::Value>, V::Error> {
+        match self.rows.get(&key.untyped()) {
+            Some(changed) => Ok(changed.clone().and_then(K::from_row)),
+            None => key.read(self.view),
         }
     }
 
-    pub(crate) fn member(&self, roster: &str, number: u64) -> Result<Option<RosterMember>, V::Error> {
-        self.row(&key(roster, Slot::Member(number))).map(member_in)
+    pub(crate) fn member(&self, roster: &str, member: u64) -> Result<Option<RosterMember>, V::Error> {
+        self.row(&MemberKey { roster, member })
     }
 
     pub(crate) fn subscribers(&self, uid: u64) -> Result<Vec<Subscriber>, V::Error> {
-        self.row(&PolicyKey::Subscribers(uid)).map(subscribers_in)
+        Ok(self.row(&SubscribersKey(uid))?.unwrap_or_default().subscribers)
     }
 
     /// The number of subscriptions that count toward a feed's limit.
     pub(crate) fn count(&self, roster: &str) -> Result<u64, V::Error> {
-        let endings = head_in(self.row(&key(roster, Slot::Head))?).endings;
+        let endings = self.row(&HeadKey(roster))?.unwrap_or_default().endings;
         Ok(endings.iter().filter(|it| it.period >= self.now_ms / PERIOD_MS).map(|it| it.count).sum())
     }
 
@@ -93,10 +93,7 @@ impl<'a, V: View> Rosters<'a, V> {
             let mut member = self.member(&subscriber.roster, subscriber.member)?.unwrap_or_default();
             if let Some(it) = member.subscription.as_mut().filter(|it| !it.records.contains(&survivor)) {
                 it.records.push(survivor);
-                self.put(
-                    key(&subscriber.roster, Slot::Member(subscriber.member)),
-                    Some(Row::RosterMember(member)),
-                );
+                self.put(&MemberKey { roster: &subscriber.roster, member: subscriber.member }, Some(member));
                 self.list(survivor, &subscriber, true)?;
             }
         }
@@ -105,7 +102,7 @@ impl<'a, V: View> Rosters<'a, V> {
 
     /// Writes or deletes a member, with all rows that refer to it.
     pub fn replace(&mut self, roster: &str, number: u64, new: Option<RosterMember>) -> Result<(), V::Error> {
-        let mut head = head_in(self.row(&key(roster, Slot::Head))?);
+        let mut head = self.row(&HeadKey(roster))?.unwrap_or_default();
         if let Some(old) = self.member(roster, number)? {
             self.index(roster, number, &old, &mut head, false)?;
         }
@@ -117,11 +114,11 @@ impl<'a, V: View> Rosters<'a, V> {
             new.due_ms.sort_unstable();
             new.due_ms.dedup();
             self.index(roster, number, &new, &mut head, true)?;
-            row = Some(Row::RosterMember(new));
+            row = Some(new);
         }
         head.endings.retain(|it| it.count > 0 && it.period >= self.now_ms / PERIOD_MS);
-        self.put(key(roster, Slot::Member(number)), row);
-        self.put(key(roster, Slot::Head), Some(Row::RosterHead(head)));
+        self.put(&MemberKey { roster, member: number }, row);
+        self.put(&HeadKey(roster), Some(head));
         Ok(())
     }
 
@@ -136,7 +133,7 @@ impl<'a, V: View> Rosters<'a, V> {
     ) -> Result<(), V::Error> {
         let due = row.due_ms.iter().map(|at_ms| Slot::Due { at_ms: *at_ms, member });
         for slot in due.chain([Slot::Change { sequence: row.sequence, member }]) {
-            self.put(key(roster, slot), adds.then_some(Row::RosterEntry(Blank {})));
+            self.put(&SlotKey { roster, slot }, adds.then_some(Blank {}));
         }
         let Some(subscription) = row.subscription.as_ref().filter(|it| !it.records.is_empty()) else {
             return Ok(());
@@ -157,8 +154,8 @@ impl<'a, V: View> Rosters<'a, V> {
         let mut subscribers = self.subscribers(uid)?;
         subscribers.retain(|other| other != subscriber);
         subscribers.extend(adds.then(|| subscriber.clone()));
-        let row = (!subscribers.is_empty()).then_some(Row::Subscribers(SubscribersRow { subscribers }));
-        self.put(PolicyKey::Subscribers(uid), row);
+        let row = (!subscribers.is_empty()).then_some(SubscribersRow { subscribers });
+        self.put(&SubscribersKey(uid), row);
         Ok(())
     }
 }

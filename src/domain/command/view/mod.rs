@@ -52,7 +52,8 @@ pub trait View {
     fn live_node_named(&self, name: &str) -> Result<Option<u64>, Self::Error>;
     /// The latest checkpoint of a node's audit log, with its signing key.
     fn audit_log(&self, node_id: u64) -> Result<Option<AuditLogRow>, Self::Error>;
-    /// A row of the policy table.
+    /// A row of the policy table. A stored value of another kind than its key's is an error. Rules read typed keys: see
+    /// [`crate::rows`].
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, Self::Error>;
     /// All agencies, procedures and policies.
     fn policies(&self) -> Arc<Policies>;

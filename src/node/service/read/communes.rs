@@ -2,7 +2,7 @@
 
 use dancu_domain::date::day_in_viet_nam;
 use dancu_domain::fields::Fields;
-use dancu_domain::policy::PolicyKey;
+use dancu_domain::requests::RequestsOfKey;
 use dancu_domain::requests::{self, Reach, Role};
 use dancu_domain::units::Unit;
 use dancu_messages::api;
@@ -10,7 +10,6 @@ use dancu_proto::error::reject;
 use dancu_proto::json::{Words as _, word};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{ChangeRequest, ErrorReason, KeyResolution, Person, PersonField, ResidenceKind};
-use dancu_proto::store::policy_row::Row;
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
@@ -100,9 +99,9 @@ impl LicensedView {
     /// # Errors
     /// See [`LicensedView::failed`].
     pub fn requests_about(&self, uid: u64) -> Result<Vec<String>, Status> {
-        let row = self.state.policy_row(&PolicyKey::RequestsOf(uid)).map_err(|error| self.failed(&error))?;
-        let Some(Row::RequestsOf(row)) = row else { return Ok(Vec::new()) };
-        let mut ids: Vec<_> = row.requests.into_iter().map(|request| request.id).collect();
+        let row = self.state.row(&RequestsOfKey(uid)).map_err(|error| self.failed(&error))?;
+        let mut ids: Vec<_> =
+            row.unwrap_or_default().requests.into_iter().map(|request| request.id).collect();
         ids.sort_unstable();
         Ok(ids)
     }

@@ -1,7 +1,7 @@
 //! Reads for feeds. These do not add people to the audit record; [`LicensedView::record_shown_person`] does.
 
 use dancu_domain::feed::Sight;
-use dancu_domain::feed::roster::{self, Slot};
+use dancu_domain::feed::roster::{self, MemberKey, Slot, SubscribersKey};
 use dancu_domain::feed::subscriptions::Subscribed;
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::PolicyKey;
@@ -66,13 +66,13 @@ impl LicensedView {
         uid: u64,
         now_ms: u64,
     ) -> Result<Vec<(DisclosedSubscription, u64)>, ReadError> {
-        let subscribers = roster::subscribers_in(self.policy_row(&PolicyKey::Subscribers(uid))?);
+        let subscribers = self.row(&SubscribersKey(uid))?.unwrap_or_default().subscribers;
         let mut all = Vec::new();
         for feed in self.state.policies().feeds().filter(|feed| feed.max_subscriptions > 0) {
             let (name, mut periods) = (roster::name_of(feed), Vec::new());
             for subscriber in subscribers.iter().filter(|it| it.roster == name) {
-                let row = self.policy_row(&roster::key(&name, Slot::Member(subscriber.member)))?;
-                let member = roster::member_in(row).unwrap_or_default();
+                let member =
+                    self.row(&MemberKey { roster: &name, member: subscriber.member })?.unwrap_or_default();
                 if let Some(it) =
                     roster::subscription(&member, now_ms).filter(|it| it.withheld_until_ms <= now_ms)
                     && self

@@ -11,6 +11,7 @@ use dancu_proto::registry::{
     PatchPerson, Person, PersonField, PersonKey, PersonStatus, PhysicalStatus, PhysicalStatusKind,
     SetPersonStatus, Write,
 };
+use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::{AllocateNode, GrantConsent, PutPolicyItem, VoterSet};
 use dancu_testkit::fixtures::plain_person;

@@ -1,11 +1,10 @@
 //! Reads the register books: see `domain::book`.
 
-use dancu_domain::book::Index;
+use dancu_domain::book::{EntryKey, Index};
 use dancu_proto::registry::CivilAct;
-use dancu_proto::store::{PolicyRow, policy_row};
 use rocksdb::ReadOptions;
 
-use super::tables::{Row, Table, policy_key};
+use super::tables::{Table, decode_as, policy_key};
 use super::view::StateView;
 use crate::storage::error::StorageError;
 
@@ -27,18 +26,12 @@ impl StateView {
         options.set_iterate_range(rocksdb::PrefixRange(prefix.as_slice()));
         for row in self.generation.rows_from(Table::Policy, &from, options) {
             let (key, value) = row?;
-            match PolicyRow::from_value(&value)?.row {
-                _ if acts.len() == limit => break,
-                Some(policy_row::Row::Act(act)) if act.revision > self.revision() => {}
-                Some(policy_row::Row::Act(act)) => {
-                    acts.push((String::from_utf8_lossy(&key[prefix.len()..]).into_owned(), act));
-                }
-                _ => {
-                    return Err(StorageError::corrupt(
-                        Table::Policy.row(),
-                        "it is not an entry of a register book",
-                    ));
-                }
+            if acts.len() == limit {
+                break;
+            }
+            let act = decode_as::<EntryKey>(&value)?;
+            if act.revision <= self.revision() {
+                acts.push((String::from_utf8_lossy(&key[prefix.len()..]).into_owned(), act));
             }
         }
         Ok(acts)

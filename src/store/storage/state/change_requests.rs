@@ -1,9 +1,9 @@
 //! Reads change requests and their marks. Like consents, they are always read in their current state, even in a view of the past.
 
 use dancu_domain::fields::Fields;
-use dancu_domain::policy::PolicyKey;
-use dancu_proto::store::policy_row::Row;
-use dancu_proto::store::{ChangeRequestRow, OpenRequest, PolicyRow};
+use dancu_domain::requests::{ChangeRequestKey, QueuedKey, RequestsOfKey};
+use dancu_domain::rows::RowKey;
+use dancu_proto::store::{ChangeRequestRow, OpenRequest};
 use rocksdb::ReadOptions;
 
 use super::tables::{NO_AGENCY, Table, policy_key};
@@ -12,23 +12,12 @@ use crate::storage::error::StorageError;
 
 #[doc(hidden)]
 impl StateView {
-    /// The current state of a row of the policy table.
-    ///
-    /// # Errors
-    /// Disk failures.
-    pub fn policy_row(&self, key: &PolicyKey) -> Result<Option<Row>, StorageError> {
-        Ok(self.generation.row::<PolicyRow>(&policy_key(key))?.and_then(|row| row.row))
-    }
-
     /// A request, by its ID.
     ///
     /// # Errors
     /// Disk failures.
     pub fn change_request(&self, id: &str) -> Result<Option<ChangeRequestRow>, StorageError> {
-        Ok(match self.policy_row(&PolicyKey::ChangeRequest(id.to_owned()))? {
-            Some(Row::ChangeRequest(row)) => Some(*row),
-            _ => None,
-        })
+        Ok(self.row(&ChangeRequestKey(id))?.map(|row| *row))
     }
 
     /// The first `limit` IDs after `after` in any of these queues, in ascending order.
@@ -38,7 +27,7 @@ impl StateView {
     pub fn queued(&self, queues: &[String], after: &str, limit: usize) -> Result<Vec<String>, StorageError> {
         let mut ids = Vec::new();
         for queue in queues {
-            let key = |id: &str| policy_key(&PolicyKey::Queued { queue: queue.clone(), id: id.to_owned() });
+            let key = |id: &str| policy_key(&QueuedKey { queue, id }.untyped());
             let (prefix, from) = (key(""), key(&format!("{after}\0")));
             let mut options = ReadOptions::default();
             options.set_iterate_range(rocksdb::PrefixRange(prefix.as_slice()));
@@ -60,9 +49,7 @@ impl StateView {
         if !self.generation.may_have_spent(NO_AGENCY, uid) {
             return Ok(Fields::NONE);
         }
-        Ok(match self.policy_row(&PolicyKey::RequestsOf(uid))? {
-            Some(Row::RequestsOf(row)) => row.requests.iter().flat_map(OpenRequest::under_review).collect(),
-            _ => Fields::NONE,
-        })
+        let open = self.row(&RequestsOfKey(uid))?.unwrap_or_default().requests;
+        Ok(open.iter().flat_map(OpenRequest::under_review).collect())
     }
 }

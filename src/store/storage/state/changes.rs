@@ -37,7 +37,7 @@ use super::position::Position;
 use super::prepared::{PreparedEntry, Record};
 use super::rows::Rows;
 use super::staged::Tables;
-use super::tables::{IN_MEMORY_POLICIES, Row, Table, id_key, policy_key};
+use super::tables::{Table, decode_in_memory, id_key, policy_key};
 use crate::storage::error::StorageError;
 
 /// Builds the entry that turns the state at `before` into the decided state at `after`.
@@ -127,8 +127,10 @@ impl EntryBuilder<'_> {
         let table = Table::ALL.into_iter().find(|table| *table as u32 == row.table).ok_or_else(unknown)?;
         match &row.change {
             Some(Change::Value(value)) => {
-                if table == Table::Policy && IN_MEMORY_POLICIES.iter().any(|kept| row.key.starts_with(kept)) {
-                    self.mirror_policy(&PolicyRow::from_value(value)?);
+                if table == Table::Policy
+                    && let Some(policy) = decode_in_memory(&row.key, value)?
+                {
+                    self.mirror_policy(&policy);
                 }
                 self.tables.rows.copy(table, &row.key, Some(value));
             }

@@ -19,8 +19,9 @@ use std::sync::Arc;
 
 use dancu_domain::feed::PersonChange;
 use dancu_domain::fields::Fields;
+use dancu_domain::policy::keys::ConsentOfKey;
 use dancu_proto::registry::ConsentRecord;
-use dancu_proto::store::{PersonRow, PolicyRow, SupersededRow};
+use dancu_proto::store::{PersonRow, SupersededRow};
 use parking_lot::Mutex;
 use prost::Message;
 use rocksdb::{DBRawIterator, ReadOptions};
@@ -28,8 +29,10 @@ use rocksdb::{DBRawIterator, ReadOptions};
 use super::find::PlaceFilter;
 use super::generation::Generation;
 use super::instant::search;
-use super::tables::{CONSENTS_OF, Row, Table, consents_of, history_key, id_key, id_of, split_superseded_key};
-use super::view::{AsOfError, ReadError, StateView, consent_in, version_of};
+use super::tables::{
+    CONSENTS_OF, Row, Table, consents_of, decode_as, history_key, id_key, id_of, split_superseded_key,
+};
+use super::view::{AsOfError, ReadError, StateView, version_of};
 use crate::storage::error::StorageError;
 
 /// Number of cached scans. Feeds that are up to date continue from the same revision, so one scan serves many of them.
@@ -289,7 +292,7 @@ impl StateView {
                 return Ok((people, Some(uid)));
             }
             bytes += value.len();
-            if consent_in(PolicyRow::from_value(&value)?).is_some_and(|consent| is_wanted(&consent)) {
+            if is_wanted(&decode_as::<ConsentOfKey>(&value)?) {
                 people.push(uid);
             }
         }

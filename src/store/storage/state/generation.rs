@@ -13,7 +13,9 @@ use std::sync::{Arc, Weak};
 
 use dancu_domain::command::Alias;
 use dancu_domain::policy::Policies;
-use dancu_proto::store::{Applied, PersonalIdRow, PolicyRow, policy_row};
+use dancu_domain::policy::budget::GuessesKey;
+use dancu_domain::requests::RequestsOfKey;
+use dancu_proto::store::{Applied, PersonalIdRow};
 use dancu_runtime::reads;
 use parking_lot::RwLock;
 use quick_cache::sync::Cache;
@@ -32,7 +34,8 @@ use super::projection::{Projection, Source};
 use super::row_cache::RowCache;
 use super::rows::Written;
 use super::tables::{
-    GUESSES, IN_MEMORY_POLICIES, Row, Table, history_key, holder_key, holder_prefix, id_key, personal_id_key,
+    GUESSES, IN_MEMORY_POLICIES, NO_AGENCY, Row, Table, decode_as, decode_in_memory, history_key, holder_key,
+    holder_prefix, id_key, personal_id_key, split_guesses_key,
 };
 use super::unseal::Unsealing;
 use crate::storage::error::StorageError;
@@ -304,12 +307,12 @@ impl Generation {
     }
 
     fn update_guess_filter(&self, key: &[u8], value: &[u8]) -> Result<(), StorageError> {
-        let matters = match PolicyRow::from_value(value)?.row {
-            Some(policy_row::Row::Guesses(row)) => row.spent,
-            Some(policy_row::Row::RequestsOf(row)) => {
-                row.requests.iter().any(|it| !it.under_review.is_empty())
+        let matters = match split_guesses_key(key) {
+            Some((agency, _)) if agency == NO_AGENCY.as_bytes() => {
+                decode_as::<RequestsOfKey>(value)?.requests.iter().any(|open| !open.under_review.is_empty())
             }
-            _ => false,
+            Some(_) => decode_as::<GuessesKey>(value)?.spent,
+            None => false,
         };
         if matters {
             self.guess_filter.add(key);
@@ -552,9 +555,12 @@ impl Generation {
     /// All agencies, procedures and policies.
     fn policies(&self) -> Result<Policies, StorageError> {
         let mut policies = Policies::default();
-        for prefix in IN_MEMORY_POLICIES {
-            for row in self.rows_with(Table::Policy, prefix) {
-                policies = policies.with(&PolicyRow::from_value(&row?.1)?);
+        for (prefix, _) in IN_MEMORY_POLICIES {
+            for stored in self.rows_with(Table::Policy, prefix) {
+                let (key, value) = stored?;
+                if let Some(row) = decode_in_memory(&key, &value)? {
+                    policies = policies.with(&row);
+                }
             }
         }
         Ok(policies)

@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use dancu_domain::policy::keys::RecoveryKey;
 use dancu_domain::policy::{Policies, PolicyKey};
+use dancu_domain::rows::RowKey;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::entry::Payload;
 use dancu_proto::store::row_change::Change;
@@ -12,7 +14,7 @@ use prost::{DecodeError, Message};
 use serde::{Deserialize, Serialize};
 
 use super::generation::{live_path, read_only};
-use super::tables::{Row, Table, policy_key};
+use super::tables::{Table, decode_as, policy_key};
 use crate::storage::error::StorageError;
 use crate::storage::sealing::Keyring;
 
@@ -89,8 +91,9 @@ impl Outlook {
     }
 
     fn set_recovery(&mut self, row: &[u8]) -> Result<(), StorageError> {
+        let recovery = RecoveryKey::to_row(decode_as::<RecoveryKey>(row)?);
         self.awaits_confirmation =
-            Policies::default().with(&PolicyRow::from_value(row)?).awaits_confirmation();
+            Policies::default().with(&PolicyRow { row: Some(recovery) }).awaits_confirmation();
         Ok(())
     }
 }

@@ -6,13 +6,14 @@
 use dancu_domain::command::{Effect, Rosters};
 use dancu_domain::feed::roster::{self, Slot};
 use dancu_domain::level::VERSION_6;
+use dancu_domain::policy::keys::ConsentKey;
 use dancu_proto::store::{ConsentIndexRow, PolicyRow};
 use dancu_runtime::reads;
 use rocksdb::ReadOptions;
 
 use super::staged::Tables;
-use super::tables::{CONSENT_INDEX_KEY, CONSENTS, Row, Table, policy_key, split_roster_key};
-use super::view::{StateView, consent_in};
+use super::tables::{CONSENT_INDEX_KEY, CONSENTS, Table, decode_as, policy_key, split_roster_key};
+use super::view::StateView;
 use crate::storage::error::StorageError;
 
 /// The consents that one log entry adds.
@@ -49,7 +50,7 @@ pub(super) fn index_consents(
     let next = if rows.len() > limit { rows.pop() } else { None };
     let mut rosters = Rosters::new(&*tables, now_ms);
     for (_, value) in rows {
-        consent_in(PolicyRow::from_value(&value)?).map_or(Ok(()), |consent| rosters.add_consent(&consent))?;
+        rosters.add_consent(&decode_as::<ConsentKey>(&value)?)?;
     }
     let effects = rosters.into_effects();
     write(tables, effects);

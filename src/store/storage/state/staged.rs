@@ -22,8 +22,8 @@ use super::generation::{Generation, RawRow, Value};
 use super::prepared::Record;
 use super::rows::Rows;
 use super::tables::{
-    Row, Table, audit_log_key, history_key, holder_key, id_key, id_of, personal_id_key, policy_key,
-    receipt_keys_key, shared_part,
+    Row, Table, audit_log_key, checked_row, history_key, holder_key, id_key, id_of, personal_id_key,
+    policy_key, receipt_keys_key, shared_part,
 };
 use crate::storage::error::StorageError;
 
@@ -209,7 +209,8 @@ impl View for Tables<'_> {
     }
 
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, StorageError> {
-        self.row(&policy_key(key))
+        let row = self.row(&policy_key(key))?.map(|stored| checked_row(key, stored)).transpose()?;
+        Ok(row.map(|row| PolicyRow { row: Some(row) }))
     }
 
     fn policies(&self) -> Arc<Policies> {

@@ -6,11 +6,14 @@
 
 use dancu_domain::command::Alias;
 use dancu_domain::feed::roster::Slot;
-use dancu_domain::policy::PolicyKey;
+use dancu_domain::policy::keys::{
+    AccessPolicyKey, AgencyKey, FeedKey, IssuerKey, ProcedureKey, RecoveryKey, RestrictionKey, TokenSecretKey,
+};
+use dancu_domain::rows::{PolicyKey, RowKey};
 use dancu_proto::registry::{ResidenceKind, UnitEdition};
 use dancu_proto::store::{
     self, AuditLogRow, HolderRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, RequestRow,
-    StoredMembership, SupersededRow, WriteLogStart,
+    StoredMembership, SupersededRow, WriteLogStart, policy_row,
 };
 use prost::Message;
 
@@ -203,6 +206,20 @@ pub(super) fn policy_key(key: &PolicyKey) -> Vec<u8> {
     }
 }
 
+/// Checks that a row of the policy table is of its key's kind.
+pub(super) fn checked_row(key: &PolicyKey, stored: PolicyRow) -> Result<policy_row::Row, StorageError> {
+    stored.row.filter(|row| key.holds(row)).ok_or_else(wrong_kind)
+}
+
+/// Decodes a value that a scan has found among the keys of kind `K`.
+pub(super) fn decode_as<K: RowKey>(value: &[u8]) -> Result<K::Value, StorageError> {
+    PolicyRow::from_value(value)?.row.and_then(K::from_row).ok_or_else(wrong_kind)
+}
+
+fn wrong_kind() -> StorageError {
+    StorageError::corrupt(Table::Policy.row(), "its value is of another kind than its key")
+}
+
 /// The name and the slot in the key of a roster's row; `None` for other keys.
 pub(super) fn split_roster_key(key: &[u8]) -> Option<(&str, Slot)> {
     let (rest, member) = key.strip_prefix(b"w")?.split_last_chunk()?;
@@ -243,9 +260,28 @@ pub(super) fn consents_of(uid: u64) -> Vec<u8> {
     [CONSENTS_OF, &uid.to_be_bytes()].concat()
 }
 
-/// The key prefixes of the rows that are also kept in memory: agencies, policies, procedures, change feeds, token keys,
-/// issuers, the recovery and the restriction.
-pub(super) const IN_MEMORY_POLICIES: [&[u8]; 8] = [b"a", b"p", b"r", b"f", b"t", b"i", b"l", b"s"];
+/// The kinds of row that are also kept in memory, each with the prefix of its keys.
+pub(super) const IN_MEMORY_POLICIES: [(&[u8], IsOfKind); 8] = [
+    (b"a", AgencyKey::holds),
+    (b"p", AccessPolicyKey::holds),
+    (b"r", ProcedureKey::holds),
+    (b"f", FeedKey::holds),
+    (b"t", TokenSecretKey::holds),
+    (b"i", IssuerKey::holds),
+    (b"l", RecoveryKey::holds),
+    (b"s", RestrictionKey::holds),
+];
+
+type IsOfKind = fn(&policy_row::Row) -> bool;
+
+/// Decodes a row of the policy table, if it is of a kind that is kept in memory.
+pub(super) fn decode_in_memory(key: &[u8], value: &[u8]) -> Result<Option<PolicyRow>, StorageError> {
+    let Some((_, is_of_kind)) = IN_MEMORY_POLICIES.iter().find(|(prefix, _)| key.starts_with(prefix)) else {
+        return Ok(None);
+    };
+    let stored = PolicyRow::from_value(value)?;
+    if stored.row.as_ref().is_some_and(is_of_kind) { Ok(Some(stored)) } else { Err(wrong_kind()) }
+}
 
 /// Key prefix of the rows for receipt keys.
 pub(super) const RECEIPT_KEYS: &[u8] = b"receipt/";

@@ -22,15 +22,21 @@ use std::sync::Arc;
 use dancu_domain::command::{Alias, Counters, leads_to};
 use dancu_domain::editions;
 use dancu_domain::fields::Fields;
+use dancu_domain::policy::budget::GuessesKey;
+use dancu_domain::policy::keys::{ConsentKey, ConsentOfKey};
+use dancu_domain::policy::officers::OfficerReadsKey;
 use dancu_domain::policy::{Policies, PolicyKey};
+use dancu_domain::rows::RowKey;
 use dancu_proto::registry::{ConsentRecord, Person};
-use dancu_proto::store::{GuessRow, HolderRow, OfficerReadsRow, PersonRow, PolicyRow, policy_row};
+use dancu_proto::store::{GuessRow, HolderRow, OfficerReadsRow, PersonRow, policy_row};
 use dancu_runtime::reads;
 
 use super::generation::Generation;
 use super::partial;
 use super::position::{FirstRevision, Position};
-use super::tables::{Row, Table, consents_of, holder_prefix, id_key, id_of, policy_key};
+use super::tables::{
+    Row, Table, checked_row, consents_of, decode_as, holder_prefix, id_key, id_of, policy_key,
+};
 use crate::storage::error::StorageError;
 
 /// The position at which to read.
@@ -121,13 +127,24 @@ impl StateView {
         &self.policies
     }
 
+    /// The current value of a key of the policy table.
+    #[doc(hidden)]
+    pub fn row<K: RowKey>(&self, key: &K) -> Result<Option<K::Value>, StorageError> {
+        key.read_with(|key| self.policy_row(key))
+    }
+
+    /// Like [`StateView::row`], for an untyped key.
+    #[doc(hidden)]
+    pub fn policy_row(&self, key: &PolicyKey) -> Result<Option<policy_row::Row>, StorageError> {
+        self.generation.row(&policy_key(key))?.map(|stored| checked_row(key, stored)).transpose()
+    }
+
     /// The current state of a consent, even for a view of the past, so that a withdrawal always counts.
     ///
     /// # Errors
     /// Disk failures.
     pub fn consent(&self, id: &str) -> Result<Option<ConsentRecord>, StorageError> {
-        let row: Option<PolicyRow> = self.generation.row(&policy_key(&PolicyKey::Consent(id.to_owned())))?;
-        Ok(row.and_then(consent_in))
+        self.row(&ConsentKey(id))
     }
 
     /// The current state of a person's consents, by id; like [`StateView::consent`].
@@ -138,7 +155,7 @@ impl StateView {
         reads::cache_first(|| {
             let mut consents = Vec::new();
             for row in self.generation.rows_with(Table::Policy, &consents_of(uid)) {
-                consents.extend(consent_in(PolicyRow::from_value(&row?.1)?));
+                consents.push(decode_as::<ConsentOfKey>(&row?.1)?);
             }
             Ok(consents)
         })
@@ -149,12 +166,7 @@ impl StateView {
     /// # Errors
     /// Disk failures.
     pub fn guesses(&self, agency: &str, uid: u64) -> Result<Option<GuessRow>, StorageError> {
-        let key = policy_key(&PolicyKey::Guesses(agency.to_owned(), uid));
-        let row: Option<PolicyRow> = self.generation.row(&key)?;
-        Ok(row.and_then(|row| match row.row {
-            Some(policy_row::Row::Guesses(guesses)) => Some(guesses),
-            _ => None,
-        }))
+        self.row(&GuessesKey { agency, uid })
     }
 
     /// The people whom an officer has read under a policy.
@@ -162,11 +174,7 @@ impl StateView {
     /// # Errors
     /// Disk failures.
     pub fn officer_reads(&self, key: &PolicyKey) -> Result<Option<OfficerReadsRow>, StorageError> {
-        let row: Option<PolicyRow> = self.generation.row(&policy_key(key))?;
-        Ok(row.and_then(|row| match row.row {
-            Some(policy_row::Row::OfficerReads(reads)) => Some(reads),
-            _ => None,
-        }))
+        Ok(self.policy_row(key)?.and_then(OfficerReadsKey::from_row))
     }
 
     /// False if the agency has certainly not exhausted its guess budget for this person. Reads no row.
@@ -414,11 +422,4 @@ pub(super) fn record(row: &PersonRow) -> Result<&Person, StorageError> {
 /// Uid and revision of a version.
 pub(super) fn version_of(row: &PersonRow) -> Result<(u64, u64), StorageError> {
     record(row).map(|person| (person.uid, person.record_revision))
-}
-
-pub(super) fn consent_in(row: PolicyRow) -> Option<ConsentRecord> {
-    match row.row {
-        Some(policy_row::Row::Consent(consent)) => Some(consent),
-        _ => None,
-    }
 }

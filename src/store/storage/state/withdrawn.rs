@@ -5,13 +5,13 @@
 
 use dancu_domain::credential::verdict_for;
 use dancu_domain::date::day_in_viet_nam;
-use dancu_domain::policy::PolicyKey;
+use dancu_domain::policy::keys::{ConsentKey, TokenSecretKey};
+use dancu_domain::rows::RowKey;
 use dancu_proto::registry::{ConsentRecord, Credential, CredentialStatus, CredentialVerdict, Person};
-use dancu_proto::store::{PolicyRow, TokenKeyRow, policy_row};
+use dancu_proto::store::TokenKeyRow;
 use rocksdb::ReadOptions;
 
-use super::tables::{CONSENTS, Row, Table, id_key, id_of, policy_key, split_superseded_key};
-use super::view::consent_in;
+use super::tables::{CONSENTS, Table, decode_as, id_key, id_of, policy_key, split_superseded_key};
 use super::{ReadError, StateStore};
 use crate::storage::error::StorageError;
 
@@ -23,21 +23,19 @@ impl StateStore {
     pub fn consents_withdrawn_since(&self, at_ms: u64) -> Result<Vec<ConsentRecord>, StorageError> {
         let mut withdrawn = Vec::new();
         for row in self.live().generation.rows_with(Table::Policy, CONSENTS) {
-            let consent = consent_in(PolicyRow::from_value(&row?.1)?);
-            withdrawn.extend(consent.filter(|consent| consent.withdrawn_at_ms >= at_ms.max(1)));
+            let consent = decode_as::<ConsentKey>(&row?.1)?;
+            if consent.withdrawn_at_ms >= at_ms.max(1) {
+                withdrawn.push(consent);
+            }
         }
         Ok(withdrawn)
     }
 
     /// The stored token key of each agency, including the empty rows of deleted keys.
     pub(crate) fn token_key_rows(&self) -> Result<Vec<TokenKeyRow>, StorageError> {
-        let (prefix, mut rows) = (policy_key(&PolicyKey::TokenKey(String::new())), Vec::new());
-        for row in self.live().generation.rows_with(Table::Policy, &prefix) {
-            if let Some(policy_row::Row::TokenKey(row)) = PolicyRow::from_value(&row?.1)?.row {
-                rows.push(row);
-            }
-        }
-        Ok(rows)
+        let prefix = policy_key(&TokenSecretKey("").untyped());
+        let generation = self.live().generation;
+        generation.rows_with(Table::Policy, &prefix).map(|row| decode_as::<TokenSecretKey>(&row?.1)).collect()
     }
 
     /// The credentials that are suspended or revoked, have an expiry date, or have replaced an earlier one, in all records that

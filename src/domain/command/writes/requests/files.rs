@@ -6,14 +6,16 @@ use std::collections::BTreeSet;
 use dancu_proto::registry::{
     ChangeRequest, ChangeRequestKind as Kind, ChangeRequestState as State, Person, RequestContext,
 };
-use dancu_proto::store::policy_row::Row;
-use dancu_proto::store::{Blank, ChangeRequestRow, OpenRequest, PersonRequestsRow, PolicyRow};
+use dancu_proto::store::{Blank, ChangeRequestRow, OpenRequest, PersonRequestsRow};
 use dancu_sha256::Sha256;
 
 use crate::command::view::{Effect, Overlay, Step, Stop, View};
 use crate::date::day_in_viet_nam;
-use crate::policy::PolicyKey;
-use crate::requests::{is_open, queue_of_proposals, queue_of_submitter, queues_of, submitter, uncorrected};
+use crate::requests::{
+    ChangeRequestKey, OpenRequestsKey, QueuedKey, RequestsOfKey, is_open, queue_of_proposals,
+    queue_of_submitter, queues_of, submitter, uncorrected,
+};
+use crate::rows::RowKey;
 
 /// The characters of an ID after the day: Crockford's base 32, which has no two that look alike.
 const ALPHABET: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
@@ -43,27 +45,22 @@ impl<'a, V: View> Files<'a, V> {
         self.effects.extend(effects);
     }
 
-    fn row(&self, key: &PolicyKey) -> Step<V, Option<Row>> {
-        Ok(self.view.policy_row(key).map_err(Stop::View)?.and_then(|row| row.row))
+    fn row<K: RowKey>(&self, key: &K) -> Step<V, Option<K::Value>> {
+        key.read(&self.view).map_err(Stop::View)
     }
 
     /// Writes a row, or deletes it.
-    fn put(&mut self, key: PolicyKey, row: Option<Row>) {
-        self.apply(vec![Effect::PutPolicy { key, row: PolicyRow { row } }]);
+    fn put<K: RowKey>(&mut self, key: &K, value: Option<K::Value>) {
+        self.apply(vec![key.set(value)]);
     }
 
     pub fn get(&self, id: &str) -> Step<V, Option<Filed>> {
-        let Some(Row::ChangeRequest(mut row)) = self.row(&PolicyKey::ChangeRequest(id.to_owned()))? else {
-            return Ok(None);
-        };
+        let Some(mut row) = self.row(&ChangeRequestKey(id))? else { return Ok(None) };
         Ok(row.request.take().map(|request| Filed { request, row: *row }))
     }
 
     fn marks(&self, uid: u64) -> Step<V, Vec<OpenRequest>> {
-        Ok(match self.row(&PolicyKey::RequestsOf(uid))? {
-            Some(Row::RequestsOf(row)) => row.requests,
-            _ => Vec::new(),
-        })
+        Ok(self.row(&RequestsOfKey(uid))?.unwrap_or_default().requests)
     }
 
     /// The open requests about a person.
@@ -73,10 +70,7 @@ impl<'a, V: View> Files<'a, V> {
 
     /// The number of open requests that an agency has submitted.
     pub fn open_count(&self, agency: &str) -> Step<V, u32> {
-        Ok(match self.row(&PolicyKey::OpenRequests(agency.to_owned()))? {
-            Some(Row::OpenRequests(count)) => count,
-            _ => 0,
-        })
+        Ok(self.row(&OpenRequestsKey(agency))?.unwrap_or_default())
     }
 
     /// The stored record that a uid leads to, after any merges. Empty for uid 0.
@@ -113,16 +107,15 @@ impl<'a, V: View> Files<'a, V> {
         }
         if let Some(agency) = submitter(&request).filter(|_| was_open != is_open(&request)) {
             let count = self.open_count(agency)?.saturating_add_signed(if was_open { -1 } else { 1 });
-            self.put(PolicyKey::OpenRequests(agency.to_owned()), Some(Row::OpenRequests(count)));
+            self.put(&OpenRequestsKey(agency), Some(count));
         }
         let (before, after) = (BTreeSet::from_iter(row.queues), self.queues(&request)?);
         for queue in before.symmetric_difference(&after) {
-            let key = PolicyKey::Queued { queue: queue.clone(), id: request.id.clone() };
-            self.put(key, after.contains(queue).then_some(Row::Queued(Blank {})));
+            self.put(&QueuedKey { queue, id: &request.id }, after.contains(queue).then_some(Blank {}));
         }
         self.mark(&request)?;
         (row.queues, row.request) = (after.into_iter().collect(), Some(request.clone()));
-        self.put(PolicyKey::ChangeRequest(request.id.clone()), Some(Row::ChangeRequest(row.into())));
+        self.put(&ChangeRequestKey(&request.id), Some(row.into()));
         Ok(request)
     }
 
@@ -149,8 +142,8 @@ impl<'a, V: View> Files<'a, V> {
             let under_review = uncorrected(request).filter(|_| is_accepted).map(i32::from).collect();
             requests.push(OpenRequest { id: request.id.clone(), under_review });
         }
-        let row = (!requests.is_empty()).then_some(Row::RequestsOf(PersonRequestsRow { requests }));
-        self.put(PolicyKey::RequestsOf(request.person_uid), row);
+        let row = (!requests.is_empty()).then_some(PersonRequestsRow { requests });
+        self.put(&RequestsOfKey(request.person_uid), row);
         Ok(())
     }
 

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow::{self, Break, Continue};
 
-use dancu_domain::feed::roster::{self, Slot};
+use dancu_domain::feed::roster::{self, HeadKey, MemberKey, Slot};
 use dancu_domain::feed::subscriptions::Subscribed as _;
 use dancu_domain::feed::{PersonChange, Sight as _, holds_for, may_have_changed};
 use dancu_proto::registry::feed_item::Change;
@@ -29,7 +29,7 @@ pub(super) fn is_in_roster(moment: &FeedMoment) -> bool {
 
 impl Page<'_> {
     fn sequence(&self, roster: &str) -> Result<u64, ReadError> {
-        Ok(roster::head_in(self.view.policy_row(&roster::key(roster, Slot::Head))?).sequence)
+        Ok(self.view.row(&HeadKey(roster))?.unwrap_or_default().sequence)
     }
 
     /// The position after everything that has happened to the members so far.
@@ -129,8 +129,7 @@ impl Page<'_> {
                 None
             }));
         }
-        let row = self.view.policy_row(&roster::key(roster, Slot::Member(member)))?;
-        let member = roster::member_in(row).unwrap_or_default();
+        let member = self.view.row(&MemberKey { roster, member })?.unwrap_or_default();
         if member.subscription.as_ref().is_some_and(|it| it.since_revision > self.view.revision()) {
             return Ok(Break(()));
         }

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use dancu_domain::feed::PersonChange;
 use dancu_domain::feed::roster::Slot;
 use dancu_domain::fields::Fields;
-use dancu_domain::policy::PolicyKey;
 use dancu_domain::protection::Resend;
+use dancu_domain::rows::{PolicyKey, RowKey};
 use dancu_proto::registry::{ConsentRecord, Person, PersonField};
 use dancu_proto::store::PersonRow;
 use dancu_proto::store::policy_row::Row;
@@ -186,6 +186,10 @@ impl Records {
 
     pub fn roster(&self, name: &str, from: Slot, limit: usize) -> Result<Vec<Slot>, ReadError> {
         Ok(self.state.roster(name, from, limit)?)
+    }
+
+    pub fn row<K: RowKey>(&self, key: &K) -> Result<Option<K::Value>, ReadError> {
+        Ok(self.state.row(key)?)
     }
 
     pub fn policy_row(&self, key: &PolicyKey) -> Result<Option<Row>, ReadError> {

@@ -1,12 +1,10 @@
 //! Tests that the digest covers every kind of stored row.
 
 use dancu_domain::command::Alias;
-use dancu_domain::feed::roster::Slot;
-use dancu_domain::policy::PolicyKey;
 use dancu_proto::registry::{ResidenceKind, UnitEdition};
 use dancu_proto::store::{LogId, StoredMembership};
 
-use super::{Disk, random_log, seeded};
+use super::{Disk, random_log, rows, seeded};
 use crate::storage::state::tables::{self, Row as _, Table};
 use crate::storage::state::{StateStore, Wrong, falsify};
 
@@ -71,7 +69,7 @@ fn keys(table: Table) -> Vec<Vec<u8>> {
             ]
             .concat(),
         ],
-        Table::Policy => policy_keys().iter().map(tables::policy_key).collect(),
+        Table::Policy => rows::of_each_kind().into_iter().map(|(_, _, bytes)| bytes.to_vec()).collect(),
         Table::Meta => vec![
             tables::MEMBERSHIP_KEY.to_vec(),
             tables::audit_log_key(1),
@@ -85,36 +83,6 @@ fn keys(table: Table) -> Vec<Vec<u8>> {
             tables::CONSENT_INDEX_KEY.to_vec(),
         ],
     }
-}
-
-fn policy_keys() -> Vec<PolicyKey> {
-    let name = || "name".to_owned();
-    vec![
-        PolicyKey::Agency(name()),
-        PolicyKey::Procedure(name()),
-        PolicyKey::Policy(name()),
-        PolicyKey::Consent(name()),
-        PolicyKey::ConsentOf(1, name()),
-        PolicyKey::Guesses(name(), 1),
-        PolicyKey::Calls(name()),
-        PolicyKey::OfficerReads { agency: name(), officer: name(), policy: name() },
-        PolicyKey::ChangeRequest(name()),
-        PolicyKey::RequestsOf(1),
-        PolicyKey::OpenRequests(name()),
-        PolicyKey::Queued { queue: name(), id: name() },
-        PolicyKey::Feed(name()),
-        PolicyKey::TokenKey(name()),
-        PolicyKey::Recovery,
-        PolicyKey::Restriction,
-        PolicyKey::Share(1, name()),
-        PolicyKey::Roster(name(), Slot::Head),
-        PolicyKey::Roster(name(), Slot::Member(1)),
-        PolicyKey::Roster(name(), Slot::Change { sequence: 1, member: 1 }),
-        PolicyKey::Roster(name(), Slot::Due { at_ms: 1, member: 1 }),
-        PolicyKey::Subscribers(1),
-        PolicyKey::Issuer(name()),
-        PolicyKey::Book(name()),
-    ]
 }
 
 fn populated() -> Disk {

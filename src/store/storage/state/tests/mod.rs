@@ -19,6 +19,7 @@ mod projection;
 mod property;
 mod requests;
 mod residents;
+mod rows;
 mod sealed;
 mod size;
 mod snapshots;

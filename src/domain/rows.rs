@@ -1,0 +1,187 @@
+//! Typed keys for the *policy table*, which holds all replicated rows that are not records or their indexes.
+//!
+//! Each kind of row has a [`RowKey`] in the module that owns it, which determines the type of its value. Storage, which handles
+//! all kinds alike, uses [`PolicyKey`] and [`Row`]. It reports a value of the wrong type as corruption: see [`PolicyKey::holds`].
+
+use dancu_proto::store::PolicyRow;
+use dancu_proto::store::policy_row::Row;
+
+use crate::book::EntryKey;
+use crate::command::{Effect, View};
+use crate::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey};
+use crate::policy::budget::{CallsKey, GuessesKey, ShareKey};
+use crate::policy::keys::{
+    AccessPolicyKey, AgencyKey, ConsentKey, ConsentOfKey, FeedKey, IssuerKey, ProcedureKey, RecoveryKey,
+    RestrictionKey, TokenSecretKey,
+};
+use crate::policy::officers::OfficerReadsKey;
+use crate::requests::{ChangeRequestKey, OpenRequestsKey, QueuedKey, RequestsOfKey};
+
+/// The key of one kind of row. `stored_as!` implements everything but [`RowKey::untyped`].
+pub trait RowKey {
+    type Value;
+
+    fn untyped(&self) -> PolicyKey;
+
+    fn to_row(value: Self::Value) -> Row;
+
+    /// Returns `None` if the row is of another kind.
+    fn from_row(row: Row) -> Option<Self::Value>;
+
+    /// Whether a row is of this kind.
+    fn holds(row: &Row) -> bool;
+
+    /// Reads the row during a decision.
+    fn read<V: View>(&self, view: &V) -> Result<Option<Self::Value>, V::Error> {
+        self.read_with(|key| Ok(view.policy_row(key)?.and_then(|stored| stored.row)))
+    }
+
+    /// Reads the row with a lookup that fails on a value of the wrong type, as all lookups in storage do.
+    fn read_with<E>(
+        &self,
+        lookup: impl FnOnce(&PolicyKey) -> Result<Option<Row>, E>,
+    ) -> Result<Option<Self::Value>, E> {
+        Ok(lookup(&self.untyped())?.and_then(Self::from_row))
+    }
+
+    /// The untyped key and value.
+    fn entry(&self, value: Self::Value) -> (PolicyKey, Row) {
+        let key = self.untyped();
+        let row = Self::to_row(value);
+        debug_assert!(key.holds(&row), "storage would reject a row that this key writes");
+        (key, row)
+    }
+
+    /// The effect that writes the row.
+    fn put(&self, value: Self::Value) -> Effect {
+        let (key, row) = self.entry(value);
+        Effect::PutPolicy { key, row: PolicyRow { row: Some(row) } }
+    }
+
+    /// The effect that writes the row, or deletes it.
+    fn set(&self, value: Option<Self::Value>) -> Effect {
+        match value {
+            Some(value) => self.put(value),
+            None => Effect::PutPolicy { key: self.untyped(), row: PolicyRow { row: None } },
+        }
+    }
+}
+
+/// Declares the variant of [`Row`] that stores a key's values, and their type.
+macro_rules! stored_as {
+    ($variant:ident($value:ty)) => {
+        type Value = $value;
+
+        fn to_row(value: $value) -> dancu_proto::store::policy_row::Row {
+            dancu_proto::store::policy_row::Row::$variant(value)
+        }
+
+        fn from_row(row: dancu_proto::store::policy_row::Row) -> Option<$value> {
+            match row {
+                dancu_proto::store::policy_row::Row::$variant(value) => Some(value),
+                _ => None,
+            }
+        }
+
+        fn holds(row: &dancu_proto::store::policy_row::Row) -> bool {
+            matches!(row, dancu_proto::store::policy_row::Row::$variant(_))
+        }
+    };
+}
+
+pub(crate) use stored_as;
+
+/// The key of any row in the policy table, as storage sees it. Rules use a [`RowKey`].
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum PolicyKey {
+    /// An agency, by its id.
+    Agency(String),
+    /// A procedure, by its code.
+    Procedure(String),
+    /// A policy, by its name.
+    Policy(String),
+    /// A consent, by its id.
+    Consent(String),
+    /// The same consent, by person and id.
+    ConsentOf(u64, String),
+    /// An agency's failed verification attempts for one person.
+    Guesses(String, u64),
+    /// The calls that an agency has reserved.
+    Calls(String),
+    /// The people whom an officer has read under a policy.
+    OfficerReads {
+        /// The id of the agency.
+        agency: String,
+        /// The officer's staff ID.
+        officer: String,
+        /// The name of the policy.
+        policy: String,
+    },
+    /// A change request, by its ID.
+    ChangeRequest(String),
+    /// The open change requests about a person.
+    RequestsOf(u64),
+    /// The number of open change requests that an agency has submitted.
+    OpenRequests(String),
+    /// A change request in a queue.
+    Queued {
+        /// The name of the queue.
+        queue: String,
+        /// The ID of the request.
+        id: String,
+    },
+    /// A change feed, by its name.
+    Feed(String),
+    /// The key of an agency's tokens.
+    TokenKey(String),
+    /// The state of the cluster's recovery. There is at most one such row.
+    Recovery,
+    /// The limits on nodes that do not vote. There is at most one such row.
+    Restriction,
+    /// How much of a daily share a node has used, by the node's id and the name of the share.
+    Share(u64, String),
+    /// A row of a roster, by the roster's name.
+    #[doc(hidden)]
+    Roster(String, Slot),
+    /// The subscriptions that may concern a record.
+    #[doc(hidden)]
+    Subscribers(u64),
+    /// An issuer of officers' tokens, by its name.
+    #[doc(hidden)]
+    Issuer(String),
+    /// A row of the register books.
+    #[doc(hidden)]
+    Book(String),
+}
+
+impl PolicyKey {
+    /// Whether a value has the type that this key's [`RowKey`] declares.
+    #[doc(hidden)]
+    pub fn holds(&self, row: &Row) -> bool {
+        match self {
+            Self::Agency(_) => AgencyKey::holds(row),
+            Self::Procedure(_) => ProcedureKey::holds(row),
+            Self::Policy(_) => AccessPolicyKey::holds(row),
+            Self::Consent(_) => ConsentKey::holds(row),
+            Self::ConsentOf(..) => ConsentOfKey::holds(row),
+            Self::Guesses(..) => GuessesKey::holds(row),
+            Self::Calls(_) => CallsKey::holds(row),
+            Self::OfficerReads { .. } => OfficerReadsKey::holds(row),
+            Self::ChangeRequest(_) => ChangeRequestKey::holds(row),
+            Self::RequestsOf(_) => RequestsOfKey::holds(row),
+            Self::OpenRequests(_) => OpenRequestsKey::holds(row),
+            Self::Queued { .. } => QueuedKey::holds(row),
+            Self::Feed(_) => FeedKey::holds(row),
+            Self::TokenKey(_) => TokenSecretKey::holds(row),
+            Self::Recovery => RecoveryKey::holds(row),
+            Self::Restriction => RestrictionKey::holds(row),
+            Self::Share(..) => ShareKey::holds(row),
+            Self::Roster(_, Slot::Head) => HeadKey::holds(row),
+            Self::Roster(_, Slot::Member(_)) => MemberKey::holds(row),
+            Self::Roster(_, Slot::Change { .. } | Slot::Due { .. }) => SlotKey::holds(row),
+            Self::Subscribers(_) => SubscribersKey::holds(row),
+            Self::Issuer(_) => IssuerKey::holds(row),
+            Self::Book(_) => EntryKey::holds(row),
+        }
+    }
+}
