@@ -13,7 +13,7 @@ const LIMIT: Duration = Duration::from_secs(10);
 /// The name of the first state generation in a new data directory.
 const FIRST: &[u8] = b"g000001";
 
-/// The steps of an installation, in order; see `src/store/storage/state/install.rs`.
+/// The steps of an installation, in order; see `src/store/storage/state/snapshot/install.rs`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Step {
     /// The snapshot's files are arriving.

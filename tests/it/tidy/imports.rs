@@ -101,6 +101,20 @@ pub fn command_layers(source: &Source) -> Vec<String> {
         .collect()
 }
 
+/// Finds uses of a later directory of `storage::state`, and of the names that its `mod.rs` re-exports from all of them.
+pub fn state_layers(source: &Source) -> Vec<String> {
+    const LAYERS: [&str; 9] =
+        ["tables", "database", "read", "handle", "apply", "snapshot", "inspect", "load", "open"];
+    let is_own = |layer: &&str| source.path.starts_with(&format!("src/store/storage/state/{layer}"));
+    let Some(own) = LAYERS.iter().position(is_own) else { return Vec::new() };
+
+    let code = source.code_outside_tests();
+    let used = ["crate::storage::state", "super::super"].into_iter().flat_map(|root| uses(code, root));
+    used.filter(|used| !LAYERS[..=own].contains(&used.as_str()))
+        .map(|used| format!("{}: must not use state::{used}", source.path))
+        .collect()
+}
+
 /// Finds uses of `dancu-store` in the API, other than those of the audit log and receipts. The API reads the state only through
 /// `raft`, which decides when a read is safe.
 pub fn state_through_raft(source: &Source) -> Vec<String> {
@@ -214,6 +228,13 @@ fn later_layer_of_consensus_is_found() {
     );
     assert_eq!(bad("src/consensus/reads/barrier.rs", "use crate::Writer;"), 1);
     assert_eq!(bad("src/consensus/helpers.rs", ""), 1);
+}
+
+#[test]
+fn later_directory_of_the_state_is_found() {
+    let bad = |code: &str| state_layers(&Source::new("src/store/storage/state/read/find.rs", code)).len();
+    assert_eq!(bad("use crate::storage::state::{tables::Table, database::rows::Rows};"), 0);
+    assert_eq!(bad("use crate::storage::state::apply::decider; use super::super::StateStore;"), 2);
 }
 
 #[test]

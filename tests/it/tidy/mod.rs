@@ -44,6 +44,7 @@ fn folders_are_used_in_one_direction() {
     check_rust(&["src/consensus"], imports::consensus_layers);
     check_rust(&["src/node/service"], imports::state_through_raft);
     check_rust(&["src/domain"], imports::command_layers);
+    check_rust(&["src/store/storage/state"], imports::state_layers);
 }
 
 #[test]

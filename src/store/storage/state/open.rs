@@ -6,12 +6,14 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use super::generation::{self, Generation};
-use super::outgoing::Outgoing;
-use super::snapshot::{self, Snapshot};
-use super::{AppliedMark, Inner, Live, StateObserver, StateOptions, StateStore, options};
 use crate::storage::error::StorageError;
 use crate::storage::sealing::Keyring;
+use crate::storage::state::database::generation::Generation;
+use crate::storage::state::database::options::{StateObserver, StateOptions};
+use crate::storage::state::database::{generation, options};
+use crate::storage::state::handle::outgoing::Outgoing;
+use crate::storage::state::handle::snapshot::Snapshot;
+use crate::storage::state::handle::{AppliedMark, Inner, Live, StateStore, snapshot};
 use crate::storage::{data_dir, files};
 
 impl StateStore {

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow::{self, Break, Continue};
 
-use dancu_domain::feed::roster::{self, HeadKey, MemberKey, Slot};
+use dancu_domain::feed::roster::{HeadKey, MemberKey, Slot};
 use dancu_domain::feed::subscriptions::Subscribed as _;
 use dancu_domain::feed::{PersonChange, Sight as _, holds_for, may_have_changed};
 use dancu_proto::registry::feed_item::Change;

@@ -26,12 +26,13 @@ use super::part::{Done, PEOPLE};
 use super::{Author, Loader};
 use crate::storage::error::StorageError;
 use crate::storage::files;
-use crate::storage::state::generation::{self, Generation};
-use crate::storage::state::position::Position;
-use crate::storage::state::rows::Rows;
-use crate::storage::state::staged::Tables;
+use crate::storage::state::apply::residents;
+use crate::storage::state::database::generation::{Generation, OnStall};
+use crate::storage::state::database::rows::Rows;
+use crate::storage::state::database::staged::Tables;
+use crate::storage::state::database::{generation, options};
+use crate::storage::state::tables::position::Position;
 use crate::storage::state::tables::{Table, holder_key, id_key, personal_id_key};
-use crate::storage::state::{OnStall, options, residents};
 
 /// Number of contested people per write.
 const PEOPLE_PER_WRITE: usize = 1_000;

@@ -17,7 +17,7 @@ use dancu_proto::store::{HolderRow, PersonalIdRow};
 
 use crate::storage::codec;
 use crate::storage::error::StorageError;
-use crate::storage::state::residents;
+use crate::storage::state::apply::residents;
 use crate::storage::state::tables::{RESIDENTS, holder_key, personal_id_key};
 
 /// The first bytes of keys in the alias table, in their order. Residents of one unit do not conflict.

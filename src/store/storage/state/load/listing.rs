@@ -9,7 +9,7 @@ use dancu_proto::registry::Person;
 use dancu_proto::store::{HolderRow, PersonRow, PersonalIdRow};
 use rocksdb::ReadOptions;
 
-use crate::storage::state::StateStore;
+use crate::storage::state::handle::StateStore;
 use crate::storage::state::tables::{Row as _, Table, id_of};
 
 /// The people of a registry ordered by uid, and their keys.

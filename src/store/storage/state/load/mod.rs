@@ -45,10 +45,11 @@ use std::path::{Path, PathBuf};
 use dancu_encryption::Files;
 use rocksdb::Options;
 
-use super::tables::Table;
-use super::{StateOptions, options};
 use crate::storage::error::StorageError;
 use crate::storage::files;
+use crate::storage::state::database::options;
+use crate::storage::state::database::options::StateOptions;
+use crate::storage::state::tables::Table;
 
 pub use self::author::Author;
 pub use self::conflicts::{Building, Decided};

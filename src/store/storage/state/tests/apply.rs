@@ -6,7 +6,7 @@ use dancu_proto::registry::{RelatedPerson, RelationKind};
 use dancu_proto::store::{AllocateNode, RetireNode};
 
 use super::*;
-use crate::storage::state::apply::CALL_BYTES;
+use crate::storage::state::apply::entries::CALL_BYTES;
 
 #[test]
 #[ignore = "slow"]
@@ -22,7 +22,7 @@ fn large_call_is_split_into_several_writes() {
         .collect();
     let (one_by_one, together) = (Disk::new(), Disk::new());
     let live = together.store.live();
-    let first = super::super::apply::apply(&live.generation, &live.position, 0, &entries).unwrap();
+    let first = super::super::apply::entries::apply(&live.generation, &live.position, 0, &entries).unwrap();
     let taken = first.written.batch.size_in_bytes();
     // The call ends one entry after the limit was reached, before the last one.
     assert!((CALL_BYTES..CALL_BYTES + (64 << 10)).contains(&taken), "{taken} bytes");

@@ -4,9 +4,9 @@
 use dancu_domain::level::HIGHEST;
 use dancu_runtime::reads;
 
-use super::super::warm_up::ROWS_AT_ONCE;
 use super::super::{Commands, Decider, Making, counting_reads};
 use super::*;
+use crate::storage::state::database::warm_up::ROWS_AT_ONCE;
 
 const ALL: Making = Making { max_bytes: usize::MAX, with_account: false };
 

@@ -7,8 +7,8 @@ use dancu_runtime::background::Pace;
 use rustix::fs::{Mode, OFlags, fcntl_getfl};
 
 use super::super::ReceiveError;
-use super::super::tables::Table;
 use super::*;
+use crate::storage::state::tables::Table;
 use crate::storage::verify;
 
 /// An unencrypted store and an encrypted one.

@@ -5,8 +5,9 @@ use dancu_proto::registry::{ResidenceKind, UnitEdition};
 use dancu_proto::store::{LogId, StoredMembership};
 
 use super::{Disk, random_log, rows, seeded};
-use crate::storage::state::tables::{self, Row as _, Table};
-use crate::storage::state::{StateStore, Wrong, falsify};
+use crate::storage::state::falsify;
+use crate::storage::state::tables::{Row as _, Table};
+use crate::storage::state::{StateStore, Wrong, tables};
 
 /// A row that a test can change behind the state machine's back, as a bug or a bit flip would.
 #[derive(Debug)]

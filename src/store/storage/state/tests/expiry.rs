@@ -6,11 +6,11 @@ use dancu_proto::registry::{ChangeRequest, ConsentRecord};
 use dancu_proto::store::policy_row::Row as Kind;
 use dancu_proto::store::{Blank, ChangeRequestRow, GuessRow, OfficerReadsRow, PolicyRow};
 
-use super::super::changes;
-use super::super::rows::Rows;
-use super::super::tables::policy_key;
 use super::audit_catalog::{DAY_MS, apply_on};
 use super::*;
+use crate::storage::state::apply::changes;
+use crate::storage::state::database::rows::Rows;
+use crate::storage::state::tables::policy_key;
 
 /// Rows, each with the first day on which it is deleted if closed ones are retained for ten days.
 fn rows() -> Vec<(PolicyKey, Kind, u64)> {

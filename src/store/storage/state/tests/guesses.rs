@@ -7,8 +7,8 @@ use dancu_proto::registry::{AccessPolicy, Agency, LegalBasis};
 use dancu_proto::store::put_policy_item::Item;
 use dancu_proto::store::{ChargeGuesses, Guesses, PutPolicyItem};
 
-use super::super::generation::GUESSES_AT_ONCE;
 use super::*;
+use crate::storage::state::database::generation::GUESSES_AT_ONCE;
 
 #[test]
 fn exhausted_budgets_are_known_after_writes_and_restarts() {

@@ -48,9 +48,9 @@ use rand_chacha::ChaCha8Rng;
 use rocksdb::WaitForCompactOptions;
 use tempfile::TempDir;
 
-use super::tables::Table;
 use super::{Digest, Resolved, StateOptions, StateStore, StateView};
 use crate::storage::error::StorageError;
+use crate::storage::state::tables::Table;
 
 /// How long replies are kept in these tests, in milliseconds.
 const WINDOW_MS: u64 = 10_000;

@@ -10,12 +10,13 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::PersonRow;
 
-use super::super::projection::{BYTES_PER_PERSON, Projection, Source};
-use super::super::tables::{Row, id_key};
-use super::super::warm_up::ROWS_AT_ONCE;
-use super::super::{AsOf, PlaceFilter, Wrong, counting_reads, falsify};
+use super::super::{AsOf, PlaceFilter, Wrong, counting_reads};
 use super::encrypted::{send, snapshot};
 use super::*;
+use crate::storage::state::database::projection::{BYTES_PER_PERSON, Projection, Source};
+use crate::storage::state::database::warm_up::ROWS_AT_ONCE;
+use crate::storage::state::falsify;
+use crate::storage::state::tables::{Row, id_key};
 
 const PEOPLE: u64 = 16;
 

@@ -1,7 +1,7 @@
 //! Tests of exactly-once writes: retries, reused request ids, and the expiry of stored responses.
 
 use super::*;
-use crate::storage::state::requests::EXPIRE_MAX;
+use crate::storage::state::apply::replies::EXPIRE_MAX;
 
 #[test]
 fn retry_gets_the_first_reply() {

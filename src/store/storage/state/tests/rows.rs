@@ -18,7 +18,7 @@ use dancu_proto::store::policy_row::Row;
 use super::Disk;
 use crate::storage::error::StorageError;
 use crate::storage::state::StateStore;
-use crate::storage::state::staged::Tables;
+use crate::storage::state::database::staged::Tables;
 use crate::storage::state::tables::{Row as _, Table, policy_key};
 
 /// A key, a value of its type, and the bytes that releases have stored for the key.

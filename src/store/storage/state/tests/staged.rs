@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::super::rows::Rows;
-use super::super::staged::Tables;
 use super::*;
+use crate::storage::state::database::rows::Rows;
+use crate::storage::state::database::staged::Tables;
 
 #[test]
 fn scan_equals_a_table_with_the_layers_applied() {
