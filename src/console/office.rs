@@ -1,7 +1,7 @@
 //! The user's office, as the registry describes it. The console applies the registry's own rules to the office's policies, so it offers
 //! only what they permit. The nodes still decide every call.
 
-use dancu_domain::policy::{Licence, Policies};
+use dancu_domain::policy::{Permissions, Policies};
 use dancu_domain::units::{self, Unit};
 use dancu_proto::registry::{AccessPolicy, Agency, DescribeCallerResponse, LegalBasis, RequestContext};
 use dancu_proto::store::PolicyRow;
@@ -30,7 +30,7 @@ impl Office {
     }
 
     /// The permissions of the user's calls in a context; `None` if no policy covers them.
-    pub fn licence(&self, mut context: RequestContext) -> Option<Licence> {
+    pub fn permissions(&self, mut context: RequestContext) -> Option<Permissions> {
         if let Some(officer) = &self.officer {
             (context.officer_proven, context.officer_role) = (true, officer.role.to_string());
         }
@@ -54,7 +54,7 @@ impl Office {
             Some(context)
         };
         let mut candidates = std::iter::once(stated.clone()).chain(self.listed.iter().filter_map(filled));
-        candidates.find(|context| self.licence(context.clone()).is_some())
+        candidates.find(|context| self.permissions(context.clone()).is_some())
     }
 
     /// The purposes of the policies; `None` if one covers every purpose, or if there is none.

@@ -4,9 +4,9 @@
 //! what is hidden of *every* version, because the address from before the protection is usually the one that must stay secret. For a
 //! merged record, the surviving record decides.
 //!
-//! A [`Veil`] is what a record's protections hide on one day. It is applied to rows as they leave storage, before any rule looks at
-//! them. Verdicts, searches, provinces, households, warnings and rejections are computed from veiled rows, so they cannot depend on
-//! a hidden value. Two views apply it: `command::transaction::veiled` for writes, and the node's `service::read::records` for reads.
+//! A [`Redaction`] is what a record's protections hide on one day. It is applied to rows as they leave storage, before any rule looks at
+//! them. Verdicts, searches, provinces, households, warnings and rejections are computed from redacted rows, so they cannot depend on
+//! a hidden value. Two views apply it: `command::transaction::redacted` for writes, and the node's `service::read::records` for reads.
 //!
 //! | kind | hidden from callers without `SEE_PROTECTED` |
 //! |---|---|
@@ -14,7 +14,7 @@
 //! | past | the versions before the protection, the provenance, and links to the person that relatives have lost |
 //! | any, even if it has ended | the protection itself |
 //!
-//! [`crate::facts::Visible`] applies a veil to the facts.
+//! [`crate::facts::Visible`] applies a redaction to the facts.
 //!
 //! # Deliberately absent
 //!
@@ -77,14 +77,17 @@ pub fn inherit<'a>(
 
 /// What is hidden of one person. The default hides only protections that have ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Veil {
+pub struct Redaction {
     whereabouts: bool,
     /// The revision of the first version that is not sealed.
     sealed_before: Option<u64>,
 }
 
-impl Veil {
-    /// The veil that a current record, which must not be merged, imposes on a day.
+/// Deprecated: use [`Redaction`].
+pub use Redaction as Veil;
+
+impl Redaction {
+    /// The redaction that a current record, which must not be merged, imposes on a day.
     pub fn of(current: &Person, today: &PartialDate) -> Self {
         let in_force = |kind| ordered(current, kind).filter(|it| is_in_force(it, today));
         Self {
@@ -94,8 +97,13 @@ impl Veil {
     }
 
     /// Whether a protection is in force.
-    pub fn is_drawn(self) -> bool {
+    pub fn is_active(self) -> bool {
         self != Self::default()
+    }
+
+    #[deprecated(note = "use `is_active`")]
+    pub fn is_drawn(self) -> bool {
+        self.is_active()
     }
 
     /// Whether [`WHEREABOUTS`] are hidden.
@@ -111,7 +119,7 @@ impl Veil {
     /// Removes the hidden values from a record. It does not check whether the version is sealed.
     pub fn hide_values(self, person: &mut Person) {
         person.protections.clear();
-        if self.is_drawn() {
+        if self.is_active() {
             person.provenance.clear();
         }
         if self.whereabouts {
@@ -145,14 +153,14 @@ impl Veil {
         row
     }
 
-    /// What a change feed must send for an unveiled change, although the veiled versions may be equal.
+    /// What a change feed must send for an unredacted change, although the redacted versions may be equal.
     pub fn resend(self, change: &PersonChange) -> Resend {
         use ProtectionKind::{Past, Whereabouts};
         let before = change.before.as_ref().and_then(|row| row.person.as_ref());
         let Some((before, after)) = before.zip(change.after.person.as_ref()) else { return Resend::NOTHING };
         let begins = |kind| ordered(after, kind).is_some_and(|it| ordered(before, kind) != Some(it));
         let whereabouts = WHEREABOUTS.into_iter().collect();
-        if begins(Past) || (self.is_drawn() && before.merged_into != after.merged_into) {
+        if begins(Past) || (self.is_active() && before.merged_into != after.merged_into) {
             Resend { fields: Fields::ALL, withdraws: true }
         } else if begins(Whereabouts) {
             Resend { fields: whereabouts, withdraws: true }

@@ -14,7 +14,7 @@
 //!
 //! An open request is filed in the queue of each commune and province in which its person has a residence, and in the national
 //! one. It follows the person through every move. A queue is only an index: [`role`] decides who sees a request, from the same
-//! veiled record as any other access.
+//! redacted record as any other access.
 //!
 //! # Deliberately absent
 //!
@@ -34,10 +34,10 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::{Blank, ChangeRequestRow, PersonRequestsRow};
 
-use crate::policy::Licence;
+use crate::policy::Permissions;
 use crate::policy::check::line;
 use crate::policy::refusal::named;
-use crate::protection::{Veil, WHEREABOUTS};
+use crate::protection::{Redaction, WHEREABOUTS};
 use crate::rows::{PolicyKey, RowKey, stored_as};
 use crate::units::{self, Territory};
 use crate::{access, validate};
@@ -118,18 +118,19 @@ pub struct Reach {
 
 impl Reach {
     /// The reach of a record as the caller sees it. `is_veiled` says whether a protection has hidden something.
-    pub fn of(person: &Person, is_veiled: bool, licence: &Licence, today: &PartialDate) -> Self {
-        let is_protected = Veil::of(person, today).is_drawn();
-        Self { is_covered: licence.covers(person), is_veiled, is_protected }
+    pub fn of(person: &Person, is_veiled: bool, permissions: &Permissions, today: &PartialDate) -> Self {
+        let is_protected = Redaction::of(person, today).is_active();
+        Self { is_covered: permissions.covers(person), is_veiled, is_protected }
     }
 
     /// Removes the access of a commune in which a person only stays, unless the request reports an error in a stay. Everything else is
     /// for the home commune to decide, if the person has one.
     #[doc(hidden)]
     #[must_use]
-    pub fn for_request(self, request: &ChangeRequest, person: &Person, licence: &Licence) -> Self {
+    pub fn for_request(self, request: &ChangeRequest, person: &Person, permissions: &Permissions) -> Self {
         let home = person.permanent_residence.as_ref().filter(|home| !units::communes_of(home).is_empty());
-        let is_guest = licence.is_of_communes() && home.is_some_and(|home| !licence.covers_address(home));
+        let is_guest =
+            permissions.is_of_communes() && home.is_some_and(|home| !permissions.covers_address(home));
         let is_about_stay = request.kind() == Kind::Report
             && request
                 .fields()
@@ -149,9 +150,9 @@ impl Reach {
 }
 
 /// The role of a caller from `agency`; `None` if the request does not exist for it.
-pub fn role(licence: &Licence, agency: &str, request: &ChangeRequest, reach: Reach) -> Option<Role> {
+pub fn role(permissions: &Permissions, agency: &str, request: &ChangeRequest, reach: Reach) -> Option<Role> {
     let is_own = submitter(request) == Some(agency);
-    let protects = licence.sees_protected() && licence.may(Operation::Protect, "").is_ok();
+    let protects = permissions.sees_protected() && permissions.may(Operation::Protect, "").is_ok();
     let is_untouched = || request.steps.iter().all(|step| step.agency_id == agency);
     let is_routed = match request.kind() {
         Kind::ProtectedMove => reach.is_covered && protects,
@@ -163,7 +164,7 @@ pub fn role(licence: &Licence, agency: &str, request: &ChangeRequest, reach: Rea
         _ if protects => reach.is_covered && reach.is_protected,
         _ => reach.is_covered && !reach.is_veiled,
     };
-    if is_routed && may_review(licence).is_ok() {
+    if is_routed && may_review(permissions).is_ok() {
         Some(Role::Reviewer)
     } else {
         is_own.then_some(Role::Submitter)
@@ -174,9 +175,9 @@ pub fn role(licence: &Licence, agency: &str, request: &ChangeRequest, reach: Rea
 ///
 /// # Errors
 /// `OPERATION_NOT_PERMITTED`, `ATTRIBUTE_NOT_PERMITTED`.
-pub fn may_review(licence: &Licence) -> Result<(), Rejection> {
-    licence.may(Operation::Approve, "").or_else(|_| licence.may(Operation::Review, ""))?;
-    licence.may_read_whole()
+pub fn may_review(permissions: &Permissions) -> Result<(), Rejection> {
+    permissions.may(Operation::Approve, "").or_else(|_| permissions.may(Operation::Review, ""))?;
+    permissions.may_read_whole()
 }
 
 /// The agency that submitted a request. The registry itself opens those for moves, and does not tell the agency of the move.
@@ -207,10 +208,14 @@ pub fn uncorrected(request: &ChangeRequest) -> impl Iterator<Item = PersonField>
     request.fields().filter(|field| request.corrected_fields().all(|corrected| corrected != *field))
 }
 
-/// A report as if no field that `veil` hides had been corrected. A correction would confirm the address or the number in its evidence.
+/// Deprecated: use [`redacted`].
 #[doc(hidden)]
-pub fn veiled(mut request: ChangeRequest, veil: Veil) -> ChangeRequest {
-    let is_hidden = |field: &i32| veil.hides_whereabouts() && WHEREABOUTS.map(i32::from).contains(field);
+pub use redacted as veiled;
+
+/// A report as if no field that `redaction` hides had been corrected. A correction would confirm the address or the number in its evidence.
+#[doc(hidden)]
+pub fn redacted(mut request: ChangeRequest, redaction: Redaction) -> ChangeRequest {
+    let is_hidden = |field: &i32| redaction.hides_whereabouts() && WHEREABOUTS.map(i32::from).contains(field);
     if request.fields.iter().any(is_hidden) {
         request.corrected_fields.retain(|field| !is_hidden(field));
         match request.state() {
@@ -223,21 +228,26 @@ pub fn veiled(mut request: ChangeRequest, veil: Veil) -> ChangeRequest {
 }
 
 /// A request as a caller in this role gets it.
-pub fn shown(mut request: ChangeRequest, role: Role, licence: &Licence, agency: &str) -> ChangeRequest {
+pub fn shown(
+    mut request: ChangeRequest,
+    role: Role,
+    permissions: &Permissions,
+    agency: &str,
+) -> ChangeRequest {
     if role == Role::Submitter {
         // The other steps would name the person's commune, and their notes may contain values.
         request.steps.retain(|step| step.agency_id == agency);
     }
-    request.write.take_if(|write| role == Role::Submitter || licence.may_do(write, "").is_err());
+    request.write.take_if(|write| role == Role::Submitter || permissions.may_do(write, "").is_err());
     if request.write.is_none() {
         request.confirmed.clear();
     }
-    ChangeRequest { person_uid: licence.known(request.person_uid), ..request }
+    ChangeRequest { person_uid: permissions.known(request.person_uid), ..request }
 }
 
 /// The queues in which the caller finds the requests that it reviews.
-pub fn queues_to_review(licence: &Licence, agency: &str) -> Vec<String> {
-    let units = licence.units().chain((!licence.is_of_provinces()).then_some(NATIONAL));
+pub fn queues_to_review(permissions: &Permissions, agency: &str) -> Vec<String> {
+    let units = permissions.units().chain((!permissions.is_of_provinces()).then_some(NATIONAL));
     units.map(str::to_owned).chain([queue_of_proposals(agency)]).collect()
 }
 

@@ -101,9 +101,9 @@ pub use self::rules::identity::may_be_one;
 pub use self::rules::plates::unpunctuated_plate;
 pub use self::rules::shared_key::SharedKey;
 use self::transaction::context::{CommandContext, Origin};
+use self::transaction::redacted::Redacted;
 #[doc(hidden)]
 pub use self::transaction::rosters::Rosters;
-use self::transaction::veiled::Veiled;
 pub use self::view::{Alias, Counters, Decision, Effect, Layer, Nobody, Overlay, View, aliases_of, leads_to};
 use self::view::{Step, Stop, decision};
 use self::writes::trail::Trail;
@@ -111,7 +111,7 @@ use self::writes::trail::Trail;
 pub use self::writes::trail::kind_of_write;
 use self::writes::{check_write, requests, set, subscriptions, write};
 pub use crate::level::is_annulment;
-use crate::policy::Licence;
+use crate::policy::Permissions;
 
 /// Decides a command. The same rows, counters and command produce the same decision on every node. A malformed command is
 /// rejected. An error is returned only if the view fails.
@@ -162,7 +162,7 @@ pub fn add<V: View>(
     context: &RequestContext,
     person: Person,
 ) -> Result<Result<Vec<Effect>, Rejection>, V::Error> {
-    let origin = Origin { context, entropy: &[], licence: &Licence::everything() };
+    let origin = Origin { context, entropy: &[], permissions: &Permissions::everything() };
     let stamp = CommandContext { view, counters, origin }.write_context(0);
     match write::add(view, &stamp, person) {
         Ok(applied) => Ok(Ok(applied.effects)),
@@ -195,12 +195,12 @@ fn try_decide<V: View>(
             api::WriteNeedsClusterVersion { current: counters.level },
         );
     }
-    let licence = policy::licence(view, counters, context, command.licensed)?;
-    trail.under(&licence, counters.time_ms);
-    let origin = Origin { context, entropy: &command.entropy, licence: &licence };
-    // Each write gets a veiled view of its own, over the effects of the earlier writes of its set.
+    let permissions = policy::permissions(view, counters, context, command.licensed)?;
+    trail.under(&permissions, counters.time_ms);
+    let origin = Origin { context, entropy: &command.entropy, permissions: &permissions };
+    // Each write gets a redacted view of its own, over the effects of the earlier writes of its set.
     let stored = &CommandContext { view, counters, origin };
-    let at = &CommandContext { view: &Veiled::new(view, &licence, counters), counters, origin };
+    let at = &CommandContext { view: &Redacted::new(view, &permissions, counters), counters, origin };
     let mut decided = match op {
         Op::Write(write) => set::one(stored, write, trail),
         Op::WriteSet(set) => set::several(stored, set, trail),

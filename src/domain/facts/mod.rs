@@ -27,7 +27,7 @@
 //! | `translate.rs` | makes the facts agree with a record |
 //! | `timeline.rs` | what the facts establish about a day |
 //! | `homes.rs`, `stays.rs` | the rules for observed permanent residences, and for temporary ones |
-//! | `veil.rs` | what protections hide |
+//! | `redaction.rs` | what protections hide |
 //!
 //! # Deliberately absent
 //!
@@ -37,10 +37,10 @@
 pub(crate) mod homes;
 mod period;
 mod project;
+mod redaction;
 pub(crate) mod stays;
 mod timeline;
 mod translate;
-mod veil;
 
 use dancu_defects::{self as defect, Defect};
 use dancu_proto::registry::{
@@ -50,9 +50,9 @@ use dancu_proto::store::PersonRow;
 
 pub(crate) use self::period::{End, end_of, known_from, own_end, term};
 pub(crate) use self::project::{is_shown, project};
+pub use self::redaction::Visible;
 pub use self::timeline::record_on;
 pub(crate) use self::translate::{correct, digest, end, translate};
-pub use self::veil::Visible;
 use crate::consistency::is_same_home;
 use crate::date::surely_before;
 use crate::policy::is_unconfirmed;

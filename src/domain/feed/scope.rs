@@ -16,16 +16,16 @@ use super::{PersonChange, Sight};
 use crate::access;
 use crate::fields::Fields;
 use crate::level::VERSION_4;
-use crate::policy::{Licence, keeps_consents};
+use crate::policy::{Permissions, keeps_consents};
 use crate::protection::Resend;
 
 /// The people and fields that a feed's agency may receive. See the documentation of the `feed` module.
 #[derive(Clone, Debug)]
 pub struct Scope {
     pub(super) feed: Feed,
-    pub(super) licence: Licence,
+    pub(super) permissions: Permissions,
     /// The same permissions, ignoring the expiry of temporary residences. They cover everyone the agency may have seen earlier.
-    pub(super) ever: Licence,
+    pub(super) ever: Permissions,
     /// The feed's fields that the agency may read, in ascending order.
     pub(super) fields: Vec<PersonField>,
     pub(super) now_ms: u64,
@@ -39,28 +39,28 @@ impl Scope {
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED` if they allow none of the feed's fields or none of its provinces, or if the agency identifies
     /// people only by tokens. A feed of subscriptions instead needs the operation SUBSCRIBE, and no field.
-    pub fn new(feed: Feed, licence: Licence, now_ms: u64) -> Result<Self, Rejection> {
+    pub fn new(feed: Feed, permissions: Permissions, now_ms: u64) -> Result<Self, Rejection> {
         let nowhere = || {
             let detail = api::FEED_NO_PROVINCE;
             reject(ErrorReason::AttributeNotPermitted, "feed.provinces", detail)
         };
         let is_subscribed = feed.max_subscriptions > 0;
         if is_subscribed {
-            licence.may(Operation::Subscribe, "feed.max_subscriptions")?;
-        } else if !licence.knows_uids() {
+            permissions.may(Operation::Subscribe, "feed.max_subscriptions")?;
+        } else if !permissions.knows_uids() {
             let detail = api::FEED_NEEDS_UIDS;
             return Err(reject(ErrorReason::AttributeNotPermitted, "feed.agency_id", detail));
         }
-        let licence = licence.within(&feed.provinces).ok_or_else(nowhere)?;
+        let permissions = permissions.within(&feed.provinces).ok_or_else(nowhere)?;
         let mut fields: Vec<_> = feed.fields().collect();
         fields.sort_unstable();
         fields.dedup();
-        let permitted = |field: &PersonField| licence.may_read(&[*field], "feed.fields").is_ok();
+        let permitted = |field: &PersonField| permissions.may_read(&[*field], "feed.fields").is_ok();
         if !is_subscribed && !fields.iter().any(permitted) {
-            licence.may_read(&fields, "feed.fields")?;
+            permissions.may_read(&fields, "feed.fields")?;
         }
         fields.retain(permitted);
-        Ok(Self { ever: licence.clone().at_any_time(), feed, licence, fields, now_ms, level: 0 })
+        Ok(Self { ever: permissions.clone().at_any_time(), feed, permissions, fields, now_ms, level: 0 })
     }
 
     /// The same scope in a cluster version.
@@ -71,7 +71,7 @@ impl Scope {
 
     /// A fingerprint of the scope. A consumer whose copy was built under a different fingerprint must start over.
     pub fn digest(&self) -> u64 {
-        let mut provinces: Vec<_> = self.licence.units().collect();
+        let mut provinces: Vec<_> = self.permissions.units().collect();
         provinces.sort_unstable();
         let mut digest = Sha256::new();
         for text in
@@ -81,20 +81,25 @@ impl Scope {
         }
         digest.update([u8::from(self.is_by_consent())]);
         if self.feed.max_subscriptions > 0 {
-            digest.update(if self.licence.knows_uids() { "subscriptions" } else { "subscriptions by token" });
+            digest.update(if self.permissions.knows_uids() {
+                "subscriptions"
+            } else {
+                "subscriptions by token"
+            });
         }
         for field in &self.fields {
             digest.update((*field as u32).to_be_bytes());
         }
-        if self.fields.contains(&PersonField::Credentials) && self.licence.visible_papers() != u64::MAX {
-            digest.update(self.licence.visible_papers().to_be_bytes());
+        if self.fields.contains(&PersonField::Credentials) && self.permissions.visible_documents() != u64::MAX
+        {
+            digest.update(self.permissions.visible_documents().to_be_bytes());
         }
         // Version 4 gives earlier records the nationality VN without a change that a feed could send. See `editions`.
         if self.fields.contains(&PersonField::Nationalities) && self.level >= VERSION_4 {
             digest.update(VERSION_4.to_be_bytes());
         }
         // Unauthenticated consumers have always seen everything, and their cursors stay valid.
-        if self.licence.sees_protected() && self.licence.agency().is_some() {
+        if self.permissions.sees_protected() && self.permissions.agency().is_some() {
             digest.update(b"sees protected");
         }
         digest.finalize().first_chunk().map_or(0, |first| u64::from_be_bytes(*first))
@@ -111,7 +116,7 @@ impl Scope {
 
     /// The fields that must be read from a record to build its item.
     pub fn looks_at(&self) -> Fields {
-        self.licence.looks_at(self.fields.iter().fold(Fields::IDENTITY, |all, field| all.with(*field)))
+        self.permissions.looks_at(self.fields.iter().fold(Fields::IDENTITY, |all, field| all.with(*field)))
     }
 
     /// Whether the feed includes only people who have consented.
@@ -122,11 +127,11 @@ impl Scope {
     /// Tells whether a person lives in the feed's provinces; `None` if it covers the whole country.
     #[doc(hidden)]
     pub fn place(&self) -> Option<impl Fn(&Person) -> bool> {
-        self.licence.is_of_provinces().then_some(|person: &Person| self.licence.covers(person))
+        self.permissions.is_of_provinces().then_some(|person: &Person| self.permissions.covers(person))
     }
 
     fn has(&self, person: &Person) -> bool {
-        self.is_eligible(person) && self.licence.covers(person)
+        self.is_eligible(person) && self.permissions.covers(person)
     }
 
     fn is_eligible(&self, person: &Person) -> bool {
@@ -135,15 +140,18 @@ impl Scope {
 
     /// Whether a protection affects a consumer's copy of these fields, or whether it has the person at all.
     pub(super) fn is_outdated_by(&self, resend: Resend, fields: &[PersonField]) -> bool {
-        let held =
-            if self.licence.is_of_provinces() { self.looks_at() } else { fields.iter().copied().collect() };
+        let held = if self.permissions.is_of_provinces() {
+            self.looks_at()
+        } else {
+            fields.iter().copied().collect()
+        };
         resend.fields.intersection(held) != Fields::NONE
     }
 
     /// Those of these fields in which the agency sees a difference.
     pub(super) fn changed(&self, held: &Person, after: &Person, fields: &[PersonField]) -> Vec<i32> {
         let is_shown = |field: &PersonField| {
-            *field != PersonField::Credentials || self.licence.shows_change(held, after)
+            *field != PersonField::Credentials || self.permissions.shows_change(held, after)
         };
         access::changed(held, after, fields).into_iter().filter(is_shown).map(i32::from).collect()
     }
@@ -222,7 +230,7 @@ impl Scope {
         if self.has(&person) && !fields.is_empty() {
             return Ok(Some(self.shown(person, written_at_ms, &fields)));
         }
-        let has_died = person.is_dead() && !fields.is_empty() && self.licence.covers(&person);
+        let has_died = person.is_dead() && !fields.is_empty() && self.permissions.covers(&person);
         let standing = if has_died { Standing::Deceased.into() } else { 0 };
         Ok(Some(FeedItem { standing, ..self.left(&person, written_at_ms, sight)? }))
     }
@@ -240,7 +248,7 @@ impl Scope {
     ) -> Result<Option<FeedItem>, S::Error> {
         let before = change.before.as_ref().and_then(|row| row.person.as_ref());
         let Some((before, after)) = before.zip(change.after.person.as_ref()) else { return Ok(None) };
-        if !self.is_by_consent() || !after.is_dead() || !self.has(before) || !self.licence.covers(after) {
+        if !self.is_by_consent() || !after.is_dead() || !self.has(before) || !self.permissions.covers(after) {
             return Ok(None);
         }
         let (fields, written_at_ms) = (self.fields_of(after.uid, sight)?, change.after.written_at_ms);
@@ -252,11 +260,12 @@ impl Scope {
 
     /// Whether the person's current record is in one of the permitted provinces, and can have a consent if the feed needs one.
     fn is_currently_covered<S: Sight>(&self, uid: u64, sight: &S) -> Result<bool, S::Error> {
-        if !self.licence.is_of_provinces() && !self.is_by_consent() {
+        if !self.permissions.is_of_provinces() && !self.is_by_consent() {
             return Ok(true);
         }
         let now = sight.person(uid)?.and_then(|row| row.person);
-        Ok(now.is_some_and(|it| self.licence.covers(&it) && (!self.is_by_consent() || keeps_consents(&it))))
+        Ok(now
+            .is_some_and(|it| self.permissions.covers(&it) && (!self.is_by_consent() || keeps_consents(&it))))
     }
 
     /// The item that removes a person from the feed. It names the surviving record of a merge if that one is in scope.
@@ -272,7 +281,7 @@ impl Scope {
 
     pub(super) fn shown(&self, person: Person, written_at_ms: u64, fields: &[PersonField]) -> FeedItem {
         let standing = person.standing().into();
-        let part = access::part(self.licence.visible(person), fields);
+        let part = access::part(self.permissions.visible(person), fields);
         FeedItem { standing, ..item((part.uid, part.record_revision), written_at_ms, Change::Person(part)) }
     }
 }

@@ -44,7 +44,7 @@ pub trait Subscribed {
     {
         key.read_with(|key| self.policy_row(key))
     }
-    /// The veiled version at a revision of this record, or of the one that it had been merged into; `None` if it is sealed.
+    /// The redacted version at a revision of this record, or of the one that it had been merged into; `None` if it is sealed.
     fn survivor_at(&self, uid: u64, revision: u64) -> Result<Option<PersonRow>, Self::Error>;
     /// Whether a record had the same standing and was not merged from `since` to `until`, including in its sealed versions.
     fn has_kept_standing(&self, uid: u64, since: u64, until: u64) -> Result<bool, Self::Error>;
@@ -109,7 +109,7 @@ impl Scope {
             // An item without news would tell that the past was sealed. It is needed only if the seal may have hidden some.
             if before.is_none()
                 && self.fields.is_empty()
-                && !self.licence.is_of_provinces()
+                && !self.permissions.is_of_provinces()
                 && sight.has_kept_standing(subscription.records[0], subscription.since_revision, revision)?
             {
                 continue;
@@ -147,7 +147,7 @@ impl Scope {
             };
             return Ok((resend.withdraws || was_in.is_some()).then_some(item));
         }
-        let before = before.filter(|before| self.licence.covers(before));
+        let before = before.filter(|before| self.permissions.covers(before));
         let events = before.map(|before| self.events(before, after, &row)).unwrap_or_default();
         let held = before.filter(|_| !self.is_outdated_by(resend, &self.fields));
         let changed = held.map(|held| self.changed(held, after, &self.fields)).unwrap_or_default();
@@ -182,7 +182,7 @@ impl Scope {
 
     /// Removes what an agency that identifies people only by tokens could match with another agency's items.
     pub fn mask(&self, item: &mut FeedItem) {
-        if !self.licence.knows_uids() {
+        if !self.permissions.knows_uids() {
             (item.person_uid, item.revision, item.written_at_ms) = (0, 0, 0);
         }
     }
@@ -194,11 +194,11 @@ impl Scope {
         version: &Person,
         sight: &S,
     ) -> Result<bool, S::Error> {
-        if !self.licence.is_of_provinces() {
+        if !self.permissions.is_of_provinces() {
             return Ok(true);
         }
         let now = sight.survivor_at(subscription.records[0], u64::MAX)?.and_then(|row| row.person);
-        Ok(self.licence.covers(version) && now.is_some_and(|now| self.licence.covers(&now)))
+        Ok(self.permissions.covers(version) && now.is_some_and(|now| self.permissions.covers(&now)))
     }
 
     fn subscribed(&self, subscription: &SubscriptionRow, row: PersonRow, events: Vec<i32>) -> FeedItem {
@@ -213,7 +213,7 @@ impl Scope {
     fn events(&self, before: &Person, after: &Person, row: &PersonRow) -> Vec<i32> {
         use FeedEvent as E;
         let knows = |field, attribute| {
-            self.licence.may_read(&[field], "").is_ok() || self.licence.weakest(attribute).is_some()
+            self.permissions.may_read(&[field], "").is_ok() || self.permissions.weakest(attribute).is_some()
         };
         let unless_annulled = |event, annulment| if row.annuls.is_some() { annulment } else { event };
         let standing = match (before.standing(), after.standing()) {
@@ -248,7 +248,7 @@ impl Scope {
     /// The identity cards that the agency may verify.
     fn cards<'p>(&self, person: &'p Person) -> impl Iterator<Item = &'p Credential> {
         let is_card = |it: &&Credential| {
-            carries_personal_id(it.r#type()) && self.licence.may_check(it.r#type, "").is_ok()
+            carries_personal_id(it.r#type()) && self.permissions.may_check(it.r#type, "").is_ok()
         };
         person.credentials.iter().filter(is_card)
     }

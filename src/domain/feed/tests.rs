@@ -13,7 +13,7 @@ use dancu_proto::store::PolicyRow;
 use dancu_proto::store::policy_row::Row;
 
 use super::*;
-use crate::policy::{Licence, Policies};
+use crate::policy::{Permissions, Policies};
 
 const HA_NOI: &str = "01";
 const HUE: &str = "46";
@@ -32,7 +32,7 @@ fn feed(legal_basis: LegalBasis) -> Feed {
     }
 }
 
-fn licence(provinces: &[&str], read: &[PersonField]) -> Licence {
+fn permissions(provinces: &[&str], read: &[PersonField]) -> Permissions {
     let policy = AccessPolicy {
         name: "tax".into(),
         purposes: vec!["tax".into()],
@@ -52,7 +52,7 @@ fn licence(provinces: &[&str], read: &[PersonField]) -> Licence {
 }
 
 fn scope(provinces: &[&str]) -> Scope {
-    Scope::new(feed(LegalBasis::Law), licence(provinces, &BOTH), NOW_MS).unwrap()
+    Scope::new(feed(LegalBasis::Law), permissions(provinces, &BOTH), NOW_MS).unwrap()
 }
 
 fn address(province: &str) -> Option<Address> {
@@ -118,7 +118,7 @@ fn sent(scope: &Scope, before: Option<&Person>, after: &Person, now: &Now) -> St
 #[test]
 fn papers_outside_the_licence_are_not_sent() {
     let feed = Feed { fields: vec![PersonField::Credentials.into()], ..feed(LegalBasis::Law) };
-    let scope = Scope::new(feed, licence(&[], &[PersonField::Credentials]), NOW_MS).unwrap();
+    let scope = Scope::new(feed, permissions(&[], &[PersonField::Credentials]), NOW_MS).unwrap();
     let of = |kinds: &[CredentialType]| {
         let paper = |kind: &CredentialType| Credential { r#type: (*kind).into(), ..Credential::default() };
         Person { credentials: kinds.iter().map(paper).collect(), ..person(HA_NOI, "") }
@@ -193,24 +193,24 @@ fn temporary_residence_that_has_ended_counts_as_once_sent() {
 #[test]
 fn scope_is_the_permitted_part_of_the_feed() {
     let by_law = || feed(LegalBasis::Law);
-    let of = |feed, licence| Scope::new(feed, licence, NOW_MS);
-    let narrowed = of(by_law(), licence(&[], &BOTH[..1])).unwrap();
+    let of = |feed, permissions| Scope::new(feed, permissions, NOW_MS);
+    let narrowed = of(by_law(), permissions(&[], &BOTH[..1])).unwrap();
     assert_eq!(narrowed.fields(), &BOTH[..1]);
     let near = || Feed { provinces: vec![HUE.into()], ..by_law() };
     let scopes = [
-        of(by_law(), licence(&[], &BOTH)).unwrap(),
+        of(by_law(), permissions(&[], &BOTH)).unwrap(),
         narrowed,
-        of(near(), licence(&[], &BOTH)).unwrap(),
-        of(feed(LegalBasis::Consent), licence(&[], &BOTH)).unwrap(),
+        of(near(), permissions(&[], &BOTH)).unwrap(),
+        of(feed(LegalBasis::Consent), permissions(&[], &BOTH)).unwrap(),
     ];
     for (i, one) in scopes.iter().enumerate() {
         assert!(scopes[i + 1..].iter().all(|other| other.digest() != one.digest()));
     }
-    let limited_twice = of(near(), licence(&[HUE, HA_NOI], &BOTH)).unwrap();
+    let limited_twice = of(near(), permissions(&[HUE, HA_NOI], &BOTH)).unwrap();
     assert_eq!(limited_twice.digest(), scopes[2].digest());
-    let refused = |feed, licence| reason_name(of(feed, licence).unwrap_err().reason());
-    assert_eq!(refused(near(), licence(&[HA_NOI], &BOTH)), "ATTRIBUTE_NOT_PERMITTED");
-    assert_eq!(refused(by_law(), licence(&[], &[PersonField::Gender])), "ATTRIBUTE_NOT_PERMITTED");
+    let refused = |feed, permissions| reason_name(of(feed, permissions).unwrap_err().reason());
+    assert_eq!(refused(near(), permissions(&[HA_NOI], &BOTH)), "ATTRIBUTE_NOT_PERMITTED");
+    assert_eq!(refused(by_law(), permissions(&[], &[PersonField::Gender])), "ATTRIBUTE_NOT_PERMITTED");
 }
 
 fn consent(fields: &[PersonField]) -> ConsentRecord {
@@ -228,7 +228,7 @@ fn consent(fields: &[PersonField]) -> ConsentRecord {
 #[test]
 fn consent_feed_has_only_consenting_people_and_consented_fields() {
     let here = person(HA_NOI, "111");
-    let at = |now_ms| Scope::new(feed(LegalBasis::Consent), licence(&[], &BOTH), now_ms).unwrap();
+    let at = |now_ms| Scope::new(feed(LegalBasis::Consent), permissions(&[], &BOTH), now_ms).unwrap();
     let with = |consents: &[ConsentRecord]| Now { consents: consents.to_vec(), ..now(&[&here]) };
     let by_consent = |now_ms, sight: &Now| {
         let Ok(item) = at(now_ms).item_by_consent(7, sight);
@@ -267,7 +267,7 @@ fn consecutive_scans_miss_no_consent_change() {
 fn feed_of_nationalities_starts_over_in_version_4() {
     let digests = |field: PersonField| {
         let feed = Feed { fields: vec![field.into()], ..feed(LegalBasis::Law) };
-        let scope = Scope::new(feed, licence(&[], &[field]), NOW_MS).unwrap();
+        let scope = Scope::new(feed, permissions(&[], &[field]), NOW_MS).unwrap();
         [VERSION_4 - 1, VERSION_4].map(|level| scope.clone().at_level(level).digest())
     };
     let ([before, after], [one, other]) = (digests(PersonField::Nationalities), digests(PersonField::Gender));
@@ -277,7 +277,7 @@ fn feed_of_nationalities_starts_over_in_version_4() {
 #[test]
 fn consent_opens_no_version_from_before_it_began() {
     let [first, second, current] = ["111", "222", "333"].map(|phone| person(HA_NOI, phone));
-    let scope = Scope::new(feed(LegalBasis::Consent), licence(&[], &BOTH), NOW_MS).unwrap();
+    let scope = Scope::new(feed(LegalBasis::Consent), permissions(&[], &BOTH), NOW_MS).unwrap();
     // All versions were written at time 1.
     let since = |from_ms, granted_at_ms| Now {
         consents: vec![ConsentRecord { from_ms, granted_at_ms, ..consent(&BOTH) }],

@@ -61,9 +61,9 @@ pub fn policy(policy: &AccessPolicy) -> Result<Put, Rejection> {
 /// The first rule that the feed breaks, or the permission that its agency lacks.
 pub fn feed(policies: &Policies, asked: &Feed, now_ms: u64) -> Result<Put, Rejection> {
     check::feed(asked, policies)?;
-    let licence = policies.covering(&asked.agency_id, &feed::context(asked, None), now_ms)?;
-    licence.may_read(&asked.fields().collect::<Vec<_>>(), "feed.fields")?;
-    feed::Scope::new(asked.clone(), licence, now_ms)?;
+    let permissions = policies.covering(&asked.agency_id, &feed::context(asked, None), now_ms)?;
+    permissions.may_read(&asked.fields().collect::<Vec<_>>(), "feed.fields")?;
+    feed::Scope::new(asked.clone(), permissions, now_ms)?;
     Ok(FeedKey(&asked.name).entry(asked.clone()))
 }
 

@@ -8,8 +8,8 @@ use dancu_proto::registry::{
     UnitEdition,
 };
 
+use super::documents::SENSITIVE_DOCUMENTS;
 use super::officers::MAX_PEOPLE_PER_DAY;
-use super::papers::SENSITIVE_PAPERS;
 use super::{ANY, Policies, is_sensitive, is_sensitive_attribute};
 use crate::validate::{self, AGENCY_CHARS};
 use crate::{text, units};
@@ -98,7 +98,7 @@ pub(crate) fn provinces(codes: &[String], field: &str) -> Checked {
 pub(crate) fn unconfirmed(codes: &[String], field: &str, level: u32) -> Checked {
     let is_commune = |code: &String| level >= crate::level::FACTS && units::commune(code).is_some();
     let (communes, others): (Vec<_>, Vec<_>) = codes.iter().cloned().partition(is_commune);
-    count(field, communes.len(), 0, super::licence::UNCONFIRMED_COMMUNES).and(provinces(&others, field))
+    count(field, communes.len(), 0, super::permissions::UNCONFIRMED_COMMUNES).and(provinces(&others, field))
 }
 
 /// Validates a change feed. Does not check its agency's permissions.
@@ -202,7 +202,7 @@ fn nothing_sensitive(policy: &AccessPolicy) -> Checked {
             return refuse(format!("{field}[{i}]"), DETAIL);
         }
     }
-    if let Some(i) = policy.papers().position(|kind| SENSITIVE_PAPERS.contains(&kind)) {
+    if let Some(i) = policy.papers().position(|kind| SENSITIVE_DOCUMENTS.contains(&kind)) {
         return refuse(format!("policy.papers[{i}]"), DETAIL);
     }
     match policy.verify.iter().position(|permission| is_sensitive_attribute(permission.attribute())) {

@@ -7,8 +7,8 @@ use dancu_proto::registry::{
     Rejection, RequestContext,
 };
 
-use super::licence::name;
-use super::{Licence, Policies, Uncovered};
+use super::permissions::name;
+use super::{Permissions, Policies, Uncovered};
 
 /// Reports whether an agency's call would be authorized, and why. `consent` looks up a consent by its id.
 pub fn explain(
@@ -38,26 +38,28 @@ pub fn explain(
             Some(uncovered) => explanation.add_step(&what, false, &why(uncovered, context)),
         }
     }
-    let licence = policies.licence(agency_id, context, consent, now_ms);
+    let permissions = policies.permissions(agency_id, context, consent, now_ms);
     let covered = "at least one policy covers the call, and the consent holds where that is the basis";
-    let Some(licence) = explanation.check("purpose, legal basis, procedure", licence, covered) else {
+    let Some(permissions) = explanation.check("purpose, legal basis, procedure", permissions, covered) else {
         return explanation.into_response();
     };
-    explanation.check_requested_access(&licence, request);
-    if licence.requires_living() {
+    explanation.check_requested_access(&permissions, request);
+    if permissions.requires_living() {
         let because = "a verification fails unless the person is alive and the record is active";
         explanation.add_step("require_living", true, because);
     }
-    for limit in licence.daily_limits() {
+    for limit in permissions.daily_limits() {
         let because = format!("policy {} lets one officer read {} people a day", limit.policy, limit.people);
         explanation.add_step("people_per_officer_day", true, &because);
     }
-    for operation in request.operations().filter(|operation| licence.approvals.has(*operation)) {
-        let because =
-            format!("{} must be proposed, and approved by a second officer", super::licence::name(operation));
+    for operation in request.operations().filter(|operation| permissions.approvals.has(*operation)) {
+        let because = format!(
+            "{} must be proposed, and approved by a second officer",
+            super::permissions::name(operation)
+        );
         explanation.add_step("require_approval", true, &because);
     }
-    if licence.is_of_provinces() {
+    if permissions.is_of_provinces() {
         explanation.add_step("provinces", true, "people who live elsewhere are not found");
     }
     explanation.into_response()
@@ -108,18 +110,18 @@ impl Explanation {
         }
     }
 
-    fn check_requested_access(&mut self, licence: &Licence, request: &ExplainRequest) {
+    fn check_requested_access(&mut self, permissions: &Permissions, request: &ExplainRequest) {
         const PERMITTED: &str = "permitted by a policy that covers the call";
         for field in request.read() {
-            self.check(&format!("read {}", name(field)), licence.may_read(&[field], ""), PERMITTED);
+            self.check(&format!("read {}", name(field)), permissions.may_read(&[field], ""), PERMITTED);
         }
         for asked in &request.verify {
             let attribute = asked.attribute();
             let what = format!("verify {}", name(attribute));
-            if self.check(&what, licence.may_verify(&[attribute], ""), PERMITTED).is_none() {
+            if self.check(&what, permissions.may_verify(&[attribute], ""), PERMITTED).is_none() {
                 continue;
             }
-            let weakest = licence.weakest(attribute).unwrap_or_default();
+            let weakest = permissions.weakest(attribute).unwrap_or_default();
             let (wanted, what) = (asked.weakest(), format!("{what} as {}", name(asked.weakest())));
             if wanted > MatchStrength::Canonical {
                 let passes = wanted <= weakest;
@@ -131,14 +133,14 @@ impl Explanation {
             }
         }
         for field in request.write() {
-            self.check(&format!("write {}", name(field)), licence.may_write(&[field], ""), PERMITTED);
+            self.check(&format!("write {}", name(field)), permissions.may_write(&[field], ""), PERMITTED);
         }
         for operation in request.operations() {
-            self.check(name(operation), licence.may(operation, ""), PERMITTED);
+            self.check(name(operation), permissions.may(operation, ""), PERMITTED);
         }
         for kind in request.papers() {
             let key = Key::Credential(CredentialKey { r#type: kind.into(), number: String::new() });
-            self.check(&format!("look up {}", name(kind)), licence.may_name(&key.into(), ""), PERMITTED);
+            self.check(&format!("look up {}", name(kind)), permissions.may_name(&key.into(), ""), PERMITTED);
         }
     }
 

@@ -1,5 +1,5 @@
 //! Access control: determines which fields an agency may read, verify and write. Everything is denied by default. A single
-//! function computes the permissions of a call, represented by a [`Licence`], in these steps:
+//! function computes the permissions of a call, represented by a [`Permissions`], in these steps:
 //!
 //! 1. The agency in the client certificate must be known, and must not have been suspended by an operator.
 //! 2. The call states its purpose, its legal basis, and possibly the administrative procedure (government service) that it
@@ -7,7 +7,7 @@
 //!    requires a proven officer, a role or a case number grants nothing to a call without them.
 //! 3. If the legal basis is a person's consent, that consent must be valid.
 //!
-//! The call is then checked against the `Licence`, and is rejected if a check fails. For example, `may_read` checks the fields
+//! The call is then checked against the `Permissions`, and is rejected if a check fails. For example, `may_read` checks the fields
 //! to read, `covers` checks that the person lives in a permitted province or commune, and `of_person` checks that the person is the one who
 //! consented.
 //!
@@ -19,9 +19,9 @@
 //! |---|---|
 //! | `mod.rs` | holds all policies in memory and computes the permissions of a call |
 //! | `keys.rs` | the keys of the rows that store policies and consents |
-//! | `licence.rs` | the permissions of a call, and the checks against them |
+//! | `permissions.rs` | the permissions of a call, and the checks against them |
 //! | `writes.rs` | the permissions that a write needs |
-//! | `papers.rs` | permissions by document type |
+//! | `documents.rs` | permissions by document type |
 //! | `refusal.rs` | limits what a rejected write reveals |
 //! | `rejection_fields.rs` | the fields on which a rejection can depend |
 //! | `check.rs` | validates agencies, administrative procedures, policies and consents |
@@ -38,22 +38,22 @@
 //! * Policy priorities and deny rules. Anything that no policy permits is denied, and one policy cannot revoke what another
 //!   grants. A policy can impose three restrictions on the calls that it covers: `require_living`, which changes the result of a
 //!   verification, `require_approval`, and an officer's daily limit.
-//! * Permissions for individual officers. All officers of an agency who have the same role have the same policies.
+//! * Grants for individual officers. All officers of an agency who have the same role have the same policies.
 
 pub mod budget;
 pub mod change;
 pub mod check;
+pub mod documents;
 mod explain;
 mod issuers;
 #[doc(hidden)]
 pub mod keys;
-mod licence;
 #[cfg(test)]
 mod narrowing_tests;
 mod nodes;
 pub mod officers;
 pub(crate) mod outsiders;
-pub mod papers;
+mod permissions;
 pub mod refusal;
 pub(crate) mod rejection_fields;
 #[cfg(test)]
@@ -65,10 +65,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use crate::rows::PolicyKey;
+/// Deprecated: use [`documents`].
+pub use documents as papers;
+use documents::DocumentGrants;
 pub use explain::explain;
-pub(crate) use licence::is_unconfirmed;
-pub use licence::{Licence, is_sensitive, is_sensitive_attribute};
-use papers::Papers;
+/// Deprecated: use [`Permissions`].
+pub use permissions::Permissions as Licence;
+pub(crate) use permissions::is_unconfirmed;
+pub use permissions::{Permissions, is_sensitive, is_sensitive_attribute};
 pub use token::KEY_BYTES;
 use token::TokenKey;
 pub(crate) use writes::located;
@@ -108,30 +112,30 @@ pub struct Policies {
 
 /// What one or several policies permit, prepared for fast checks.
 #[derive(Clone, Copy, Debug, PartialEq)]
-struct Permissions {
+struct Grants {
     read: Fields,
     write: Fields,
     /// The weakest match strength that a claim may require, by attribute; UNSPECIFIED if the attribute may not be
     /// verified.
     verify: [MatchStrength; ATTRIBUTES],
     operations: Set<Operation>,
-    papers: Papers,
+    documents: DocumentGrants,
 }
 
-impl Permissions {
+impl Grants {
     const ALL: Self = Self {
         read: Fields::ALL,
         write: Fields::ALL,
         verify: [MatchStrength::Canonical; ATTRIBUTES],
         operations: Set::ALL,
-        papers: Papers::ALL,
+        documents: DocumentGrants::ALL,
     };
     const NONE: Self = Self {
         read: Fields::NONE,
         write: Fields::NONE,
         verify: [MatchStrength::Unspecified; ATTRIBUTES],
         operations: Set::NONE,
-        papers: Papers::NONE,
+        documents: DocumentGrants::NONE,
     };
 
     fn of(policy: &AccessPolicy) -> Self {
@@ -146,7 +150,7 @@ impl Permissions {
             write: policy.write().collect(),
             verify,
             operations: policy.operations().collect(),
-            papers: Papers::of(policy),
+            documents: DocumentGrants::of(policy),
         }
     }
 
@@ -159,7 +163,7 @@ impl Permissions {
             read: self.read.union(others.read),
             write: self.write.union(others.write),
             operations: self.operations.union(others.operations),
-            papers: self.papers.union(others.papers),
+            documents: self.documents.union(others.documents),
             ..self
         }
     }
@@ -175,12 +179,12 @@ impl Permissions {
 #[derive(Clone, Debug, PartialEq)]
 struct Compiled {
     policy: AccessPolicy,
-    permits: Permissions,
+    permits: Grants,
 }
 
 impl Compiled {
     fn of(policy: AccessPolicy) -> Self {
-        Self { permits: Permissions::of(&policy), policy }
+        Self { permits: Grants::of(&policy), policy }
     }
 
     /// The first part of a call that this policy does not cover; `None` if it covers the call.
@@ -382,18 +386,29 @@ impl Policies {
     ///
     /// # Errors
     /// `AGENCY_UNKNOWN`, `AGENCY_SUSPENDED`, `PURPOSE_NOT_LICENSED`, `CONSENT_MISSING`.
+    pub fn permissions(
+        &self,
+        agency_id: &str,
+        context: &RequestContext,
+        consent: impl FnOnce(&str) -> Option<ConsentRecord>,
+        now_ms: u64,
+    ) -> Result<Permissions, Rejection> {
+        let mut permissions = self.covering(agency_id, context, now_ms)?;
+        if context.legal_basis() == LegalBasis::Consent {
+            permissions.limit_to(consent_for(&context.consent_id, agency_id, context, consent, now_ms)?);
+        }
+        Ok(permissions)
+    }
+
+    #[deprecated(note = "use `permissions`")]
     pub fn licence(
         &self,
         agency_id: &str,
         context: &RequestContext,
         consent: impl FnOnce(&str) -> Option<ConsentRecord>,
         now_ms: u64,
-    ) -> Result<Licence, Rejection> {
-        let mut licence = self.covering(agency_id, context, now_ms)?;
-        if context.legal_basis() == LegalBasis::Consent {
-            licence.limit_to(consent_for(&context.consent_id, agency_id, context, consent, now_ms)?);
-        }
-        Ok(licence)
+    ) -> Result<Permissions, Rejection> {
+        self.permissions(agency_id, context, consent, now_ms)
     }
 
     /// The union of all policies that cover a call with this context, before a consent limits it.
@@ -405,23 +420,23 @@ impl Policies {
         agency_id: &str,
         context: &RequestContext,
         now_ms: u64,
-    ) -> Result<Licence, Rejection> {
+    ) -> Result<Permissions, Rejection> {
         let agency = self.licensed(agency_id)?;
         issuers::check_listed(agency, context)?;
         let by_tokens_alone = self.knows_by_tokens_alone(agency);
-        let mut licence = Licence::nothing(agency.clone(), by_tokens_alone, now_ms);
+        let mut permissions = Permissions::nothing(agency.clone(), by_tokens_alone, now_ms);
         let (mut covered, mut closest) = (false, None);
         for policy in agency.policies.iter().filter_map(|name| self.policies.get(name)) {
             let uncovered = policy.uncovered(context);
             match uncovered {
-                None => licence.add(policy),
-                Some(part) => licence.add_uncovered(part, policy),
+                None => permissions.add(policy),
+                Some(part) => permissions.add_uncovered(part, policy),
             }
             covered |= uncovered.is_none();
             closest = closest.max(uncovered);
         }
         if covered {
-            return Ok(licence);
+            return Ok(permissions);
         }
         let (field, why) = closest.map_or(("context.agency_id", api::UNCOVERED_NO_POLICY), |uncovered| {
             uncovered.field_and_message(context)

@@ -162,9 +162,11 @@ mod tests {
             );
 
             let both = agency_with(&[policy("lax", PersonField::BirthName), strict]);
-            let licence = both.covering("A", &lacking, 1).unwrap();
-            assert!(licence.may_read(&[PersonField::BirthName], "").is_ok() && licence.requires_living());
-            let denied = licence.may_read(&[PersonField::PermanentResidence], "").unwrap_err();
+            let permissions = both.covering("A", &lacking, 1).unwrap();
+            assert!(
+                permissions.may_read(&[PersonField::BirthName], "").is_ok() && permissions.requires_living()
+            );
+            let denied = permissions.may_read(&[PersonField::PermanentResidence], "").unwrap_err();
             assert!(denied.detail.contains(hint), "{denied:?}");
 
             let read = vec![PersonField::PermanentResidence.into()];
@@ -183,9 +185,9 @@ mod tests {
             ..policy(name, PersonField::Gender)
         };
         let all = agency_with(&[limited("few", 2), limited("all", 0), limited("many", 900)]);
-        let licence = all.covering("A", &context(true, ""), 1).unwrap();
+        let permissions = all.covering("A", &context(true, ""), 1).unwrap();
         let limits: Vec<_> =
-            licence.daily_limits().iter().map(|it| (it.policy.as_str(), it.people)).collect();
+            permissions.daily_limits().iter().map(|it| (it.policy.as_str(), it.people)).collect();
         assert_eq!(limits, [("few", 2), ("many", 900)]);
         assert!(check::policy(&limited("most", MAX_PEOPLE_PER_DAY)).is_ok());
         assert!(check::policy(&limited("more", MAX_PEOPLE_PER_DAY + 1)).is_err());

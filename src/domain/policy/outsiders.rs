@@ -14,7 +14,7 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{Party, PersonKey, Write};
 
-use super::Licence;
+use super::Permissions;
 use crate::event_kind::EventKind;
 
 pub(crate) fn event_of(write: &Write) -> Option<&Life> {
@@ -22,8 +22,8 @@ pub(crate) fn event_of(write: &Write) -> Option<&Life> {
 }
 
 /// Whether a write moves people into the writer's area.
-pub(crate) fn moves_in(write: &Write, licence: &Licence) -> bool {
-    matches!(event_of(write), Some(Life::Move(change)) if change.to.as_ref().is_some_and(|to| licence.covers_address(to)))
+pub(crate) fn moves_in(write: &Write, permissions: &Permissions) -> bool {
+    matches!(event_of(write), Some(Life::Move(change)) if change.to.as_ref().is_some_and(|to| permissions.covers_address(to)))
 }
 
 pub(crate) fn annuls_act(write: &Write) -> bool {

@@ -49,7 +49,7 @@ use dancu_proto::registry::{
 };
 use prost::Message;
 
-use super::Licence;
+use super::Permissions;
 use super::outsiders::{annuls_act, identifies, moves_in, parties};
 use super::rejection_fields::rejection_fields;
 use super::writes::added;
@@ -119,7 +119,7 @@ struct PublicReason {
 /// Any read error of `directory`.
 pub fn disclose<D: Directory>(
     directory: &D,
-    licence: &Licence,
+    permissions: &Permissions,
     attempt: &Attempt,
     outcomes: Vec<WriteOutcome>,
 ) -> Result<Disclosed, D::Error> {
@@ -127,17 +127,17 @@ pub fn disclose<D: Directory>(
     let is_refused = disclosed.outcomes.iter().any(|outcome| outcome.rejection().is_some());
     if attempt.all_or_nothing && is_refused {
         for write in &attempt.writes {
-            if !licence.may_know_why(write) || names_outsider(directory, licence, write)? {
-                disclose_batch(directory, licence, attempt, write, &mut disclosed)?;
+            if !permissions.may_know_why(write) || names_outsider(directory, permissions, write)? {
+                disclose_batch(directory, permissions, attempt, write, &mut disclosed)?;
                 return Ok(disclosed);
             }
         }
     }
     for (i, write) in attempt.writes.iter().enumerate() {
-        let outsiders = outsiders(directory, licence, write)?;
+        let outsiders = outsiders(directory, permissions, write)?;
         let is_outside = !outsiders.is_empty();
         let may_know_why =
-            licence.may_know_why(write) && outsiders.iter().all(|(_, is_identified)| *is_identified);
+            permissions.may_know_why(write) && outsiders.iter().all(|(_, is_identified)| *is_identified);
         let why = match disclosed.outcomes.get_mut(i).and_then(|outcome| outcome.outcome.as_mut()) {
             Some(Outcome::Rejected(why)) => &*why,
             Some(Outcome::Written(written)) => {
@@ -145,7 +145,7 @@ pub fn disclose<D: Directory>(
                     written.unusual.clear();
                 }
                 // "Unchanged" reveals that the record already has the written content.
-                if !written.changed && (is_outside || licence.may_read_whole().is_err()) {
+                if !written.changed && (is_outside || permissions.may_read_whole().is_err()) {
                     disclosed.people.insert(written.person_uid);
                 }
                 continue;
@@ -155,13 +155,13 @@ pub fn disclose<D: Directory>(
         if matches!(why.reason(), ErrorReason::BatchAborted | ErrorReason::TooLarge) {
             continue;
         }
-        let explained = explain(directory, licence, attempt, write, Some(why))?;
+        let explained = explain(directory, permissions, attempt, write, Some(why))?;
         disclosed.people.extend(explained.people.iter().chain(&explained.recorded));
-        let changed = changed_since(why).filter(|field| licence.may_read(&[*field], "").is_err());
+        let changed = changed_since(why).filter(|field| permissions.may_read(&[*field], "").is_err());
         // A wrong name looks like a wrong number.
         let is_unmatched = why.reason() == ErrorReason::PersonNotFound && !parties(write).is_empty();
         let knows_why = is_unmatched || (may_know_why && changed.is_none());
-        let compares = explained.compares && licence.may_read_whole().is_err();
+        let compares = explained.compares && permissions.may_read_whole().is_err();
         if compares || (!knows_why && explained.reason.is_none()) {
             disclosed.guesses.push((i, explained.people));
         } else if knows_why && is_outside {
@@ -188,22 +188,22 @@ pub fn disclose<D: Directory>(
 /// Any read error of `directory`.
 pub fn disclose_check<D: Directory>(
     directory: &D,
-    licence: &Licence,
+    permissions: &Permissions,
     attempt: &Attempt,
     outcomes: Vec<WriteOutcome>,
 ) -> Result<Disclosed, D::Error> {
-    let mut disclosed = disclose(directory, licence, attempt, outcomes)?;
+    let mut disclosed = disclose(directory, permissions, attempt, outcomes)?;
     for (i, (write, outcome)) in attempt.writes.iter().zip(&mut disclosed.outcomes).enumerate() {
         let Some(Outcome::Written(written)) = &mut outcome.outcome else { continue };
-        let people = explain(directory, licence, attempt, write, None)?.people;
+        let people = explain(directory, permissions, attempt, write, None)?.people;
         disclosed
             .people
             .extend(people.iter().copied().chain((!written.changed).then_some(written.person_uid)));
-        let is_outside = names_outsider(directory, licence, write)?;
-        if is_outside || licence.may_read_whole().is_err() {
+        let is_outside = names_outsider(directory, permissions, write)?;
+        if is_outside || permissions.may_read_whole().is_err() {
             written.changed = true;
         }
-        if is_outside || attempt.is_guess(write, licence) {
+        if is_outside || attempt.is_guess(write, permissions) {
             disclosed.guesses.push((i, people));
         }
     }
@@ -214,14 +214,14 @@ pub fn disclose_check<D: Directory>(
 /// ones passed. `secret` is a write whose reason the writer may not learn.
 fn disclose_batch<D: Directory>(
     directory: &D,
-    licence: &Licence,
+    permissions: &Permissions,
     attempt: &Attempt,
     secret: &Write,
     disclosed: &mut Disclosed,
 ) -> Result<(), D::Error> {
     let mut open = None;
     for (i, write) in attempt.writes.iter().enumerate() {
-        let explained = explain(directory, licence, attempt, write, None)?;
+        let explained = explain(directory, permissions, attempt, write, None)?;
         disclosed.people.extend(&explained.people);
         disclosed.guesses.push((i, explained.people));
         // In an import, a taken number may belong to the person being imported, so it need not cause a rejection.
@@ -253,7 +253,7 @@ fn generic_rejection(fields: &[F]) -> Rejection {
 /// Looks for a reason to reject the write using only the request and facts that any writer may learn.
 fn explain<D: Directory>(
     directory: &D,
-    licence: &Licence,
+    permissions: &Permissions,
     attempt: &Attempt,
     write: &Write,
     why: Option<&Rejection>,
@@ -274,7 +274,7 @@ fn explain<D: Directory>(
         match directory.find(
             &key,
             &field,
-            moves_in(write, licence) || identifies(write, &key) || is_own_act,
+            moves_in(write, permissions) || identifies(write, &key) || is_own_act,
         )? {
             Ok((uid, revision)) => {
                 explained.people.push(uid);
@@ -351,25 +351,25 @@ fn expected(write: &Write) -> Option<u64> {
 /// Any read error of `directory`.
 pub fn names_outsider<D: Directory>(
     directory: &D,
-    licence: &Licence,
+    permissions: &Permissions,
     write: &Write,
 ) -> Result<bool, D::Error> {
-    Ok(!outsiders(directory, licence, write)?.is_empty())
+    Ok(!outsiders(directory, permissions, write)?.is_empty())
 }
 
 /// The uids of those people, each with whether the write gives their name and birth date in a joint act.
 fn outsiders<D: Directory>(
     directory: &D,
-    licence: &Licence,
+    permissions: &Permissions,
     write: &Write,
 ) -> Result<Vec<(u64, bool)>, D::Error> {
     let mut found = Vec::new();
-    if !licence.is_of_provinces() {
+    if !permissions.is_of_provinces() {
         return Ok(found);
     }
     for (field, key) in named(write) {
         let is_identified = identifies(write, &key);
-        if (is_identified || moves_in(write, licence) || annuls_act(write))
+        if (is_identified || moves_in(write, permissions) || annuls_act(write))
             && directory.find(&key, &field, false)?.is_err()
         {
             found.extend(directory.find(&key, &field, true)?.map(|(uid, _)| (uid, is_identified)));
@@ -478,7 +478,7 @@ fn days(write: &Write) -> Vec<(&'static str, Option<&PartialDate>)> {
     }
 }
 
-impl Licence {
+impl Permissions {
     /// Whether the agency may read every field on which a rejection of this write can depend.
     pub fn may_know_why(&self, write: &Write) -> bool {
         self.may_read(rejection_fields(write), "").is_ok()
@@ -488,14 +488,14 @@ impl Licence {
 
 /// Whether the outcome of a write can reveal a field that the agency may not read. `seen_revision` is that of the request. See also
 /// [`names_outsider`].
-pub fn is_guess(write: &Write, seen_revision: u64, licence: &Licence) -> bool {
-    !licence.may_know_why(write) || (seen_revision != 0 && licence.may_read_whole().is_err())
+pub fn is_guess(write: &Write, seen_revision: u64, permissions: &Permissions) -> bool {
+    !permissions.may_know_why(write) || (seen_revision != 0 && permissions.may_read_whole().is_err())
 }
 
 impl Attempt {
     /// [`is_guess`] for a write of this request.
-    pub fn is_guess(&self, write: &Write, licence: &Licence) -> bool {
-        is_guess(write, self.seen_revision, licence)
+    pub fn is_guess(&self, write: &Write, permissions: &Permissions) -> bool {
+        is_guess(write, self.seen_revision, permissions)
     }
 
     /// Encodes a rejected or checked write as a claim, for [`super::budget::digest_of_write`].

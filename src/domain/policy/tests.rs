@@ -60,12 +60,12 @@ fn refused<T>(checked: Result<T, Rejection>) -> &'static str {
 #[test]
 fn everything_is_denied_by_default() {
     let none = Policies::default();
-    assert_eq!(refused(none.licence("BANK", &good(), |_| None, 1)), "AGENCY_UNKNOWN");
+    assert_eq!(refused(none.permissions("BANK", &good(), |_| None, 1)), "AGENCY_UNKNOWN");
     let without = policies(Agency { policies: Vec::new(), ..agency() });
-    assert_eq!(refused(without.licence("BANK", &good(), |_| None, 1)), "PURPOSE_NOT_LICENSED");
+    assert_eq!(refused(without.permissions("BANK", &good(), |_| None, 1)), "PURPOSE_NOT_LICENSED");
     let suspended = policies(Agency { suspended: true, ..agency() });
-    assert_eq!(refused(suspended.licence("BANK", &good(), |_| None, 1)), "AGENCY_SUSPENDED");
-    assert_eq!(refused(policies(agency()).licence("bank", &good(), |_| None, 1)), "AGENCY_UNKNOWN");
+    assert_eq!(refused(suspended.permissions("BANK", &good(), |_| None, 1)), "AGENCY_SUSPENDED");
+    assert_eq!(refused(policies(agency()).permissions("bank", &good(), |_| None, 1)), "AGENCY_UNKNOWN");
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn policy_covers_only_its_purposes_bases_and_procedures() {
         (context("account", B::Consent, "2.002341"), "CONSENT_MISSING"),
     ];
     for (i, (context, reason)) in cases.into_iter().enumerate() {
-        assert_eq!(refused(policies.licence("BANK", &context, |_| None, 1)), reason, "case {i} (from 0)");
+        assert_eq!(refused(policies.permissions("BANK", &context, |_| None, 1)), reason, "case {i} (from 0)");
     }
 }
 
@@ -98,7 +98,7 @@ fn refusal_names_the_part_of_the_call_that_no_policy_covers() {
         (context("account", B::Law, ""), "procedure_code", "names no procedure"),
         (context("account", B::Law, "1.000656"), "procedure_code", "in this procedure"),
     ] {
-        let refused = policies.licence("BANK", &context, |_| None, 1).unwrap_err();
+        let refused = policies.permissions("BANK", &context, |_| None, 1).unwrap_err();
         assert_eq!(refused.field, format!("context.{field}"));
         assert!(
             refused.detail.contains(text) && refused.detail.contains("dancu policy explain"),
@@ -121,20 +121,23 @@ fn refusal_names_what_another_policy_of_the_agency_needs() {
     };
     let policies = policies(Agency { policies: vec!["kyc".into(), "wide".into()], ..agency() });
     let policies = policies.with(&row(R::Policy(wide)));
-    let told = |basis, refused: fn(&Licence) -> Result<(), Rejection>| {
-        let licence = policies.licence("BANK", &context("account", basis, ""), |_| None, 1).unwrap();
-        refused(&licence).unwrap_err().detail
+    let told = |basis, refused: fn(&Permissions) -> Result<(), Rejection>| {
+        let permissions = policies.permissions("BANK", &context("account", basis, ""), |_| None, 1).unwrap();
+        refused(&permissions).unwrap_err().detail
     };
     let name_it = "name it in context.procedure_code";
-    assert!(told(B::Law, |licence| licence.may_read(&[F::BirthName], "")).ends_with(name_it));
-    assert!(told(B::Law, |licence| licence.may_write(&[F::PhoneNumbers], "")).ends_with(name_it));
-    assert!(told(B::Law, |licence| licence.may_verify(&[A::FullName], "")).ends_with(name_it));
-    assert!(told(B::Law, |licence| licence.may(O::Patch, "")).ends_with(name_it));
-    let on_another = told(B::Contract, |licence| licence.may_read(&[F::BirthName], ""));
+    assert!(told(B::Law, |permissions| permissions.may_read(&[F::BirthName], "")).ends_with(name_it));
+    assert!(told(B::Law, |permissions| permissions.may_write(&[F::PhoneNumbers], "")).ends_with(name_it));
+    assert!(told(B::Law, |permissions| permissions.may_verify(&[A::FullName], "")).ends_with(name_it));
+    assert!(told(B::Law, |permissions| permissions.may(O::Patch, "")).ends_with(name_it));
+    let on_another = told(B::Contract, |permissions| permissions.may_read(&[F::BirthName], ""));
     assert!(on_another.contains("on this legal basis"), "{on_another}");
     for (other, refused) in [
-        ("read religion for this purpose", told(B::Law, |licence| licence.may_read(&[F::Religion], ""))),
-        ("permit merge for this purpose", told(B::Law, |licence| licence.may(O::Merge, ""))),
+        (
+            "read religion for this purpose",
+            told(B::Law, |permissions| permissions.may_read(&[F::Religion], "")),
+        ),
+        ("permit merge for this purpose", told(B::Law, |permissions| permissions.may(O::Merge, ""))),
     ] {
         assert!(refused.ends_with(other), "no policy permits it: {refused}");
     }
@@ -142,19 +145,19 @@ fn refusal_names_what_another_policy_of_the_agency_needs() {
 
 #[test]
 fn licence_is_the_union_of_its_policies() {
-    let licence = policies(agency()).licence("BANK", &good(), |_| None, 1).expect("covered");
-    assert_eq!(refused(licence.may_read(&[F::BirthName, F::BirthDate], "")), "");
-    assert_eq!(refused(licence.may_read(&[F::BirthName, F::Gender], "")), "ATTRIBUTE_NOT_PERMITTED");
-    assert_eq!(refused(licence.may_read_whole()), "ATTRIBUTE_NOT_PERMITTED");
-    assert_eq!(refused(licence.may_write(&[F::PhoneNumbers], "")), "");
-    assert_eq!(refused(licence.may_write(&[F::BirthName], "")), "ATTRIBUTE_NOT_PERMITTED");
-    assert_eq!(refused(licence.may(O::Patch, "")), "");
-    assert_eq!(refused(licence.may(O::Find, "")), "OPERATION_NOT_PERMITTED");
-    assert_eq!(licence.weakest(A::FullName), Some(S::Folded));
-    assert_eq!(licence.weakest(A::Age), Some(S::Canonical));
-    assert_eq!(licence.weakest(A::BirthDate), None, "an age may be asked where the date may not");
-    assert!(!licence.shows_numbers());
-    let everything = Licence::everything();
+    let permissions = policies(agency()).permissions("BANK", &good(), |_| None, 1).expect("covered");
+    assert_eq!(refused(permissions.may_read(&[F::BirthName, F::BirthDate], "")), "");
+    assert_eq!(refused(permissions.may_read(&[F::BirthName, F::Gender], "")), "ATTRIBUTE_NOT_PERMITTED");
+    assert_eq!(refused(permissions.may_read_whole()), "ATTRIBUTE_NOT_PERMITTED");
+    assert_eq!(refused(permissions.may_write(&[F::PhoneNumbers], "")), "");
+    assert_eq!(refused(permissions.may_write(&[F::BirthName], "")), "ATTRIBUTE_NOT_PERMITTED");
+    assert_eq!(refused(permissions.may(O::Patch, "")), "");
+    assert_eq!(refused(permissions.may(O::Find, "")), "OPERATION_NOT_PERMITTED");
+    assert_eq!(permissions.weakest(A::FullName), Some(S::Folded));
+    assert_eq!(permissions.weakest(A::Age), Some(S::Canonical));
+    assert_eq!(permissions.weakest(A::BirthDate), None, "an age may be asked where the date may not");
+    assert!(!permissions.shows_numbers());
+    let everything = Permissions::everything();
     assert_eq!(refused(everything.may_read_whole()), "");
     assert_eq!(refused(everything.may(O::Merge, "")), "");
 }
@@ -168,7 +171,10 @@ fn one_covering_policy_is_enough_to_require_a_living_person() {
     let policies = policies.with(&row(R::Policy(loans))).with(&row(R::Policy(kyc)));
     for (purpose, is_required) in [("loan", true), ("account", false)] {
         let context = context(purpose, B::Law, "2.002341");
-        assert_eq!(policies.licence("BANK", &context, |_| None, 1).unwrap().requires_living(), is_required);
+        assert_eq!(
+            policies.permissions("BANK", &context, |_| None, 1).unwrap().requires_living(),
+            is_required
+        );
         let request = ExplainRequest { context: Some(context), ..ExplainRequest::default() };
         let explained = explain(&policies, "BANK", &request, |_| None, 1);
         assert!(explained.permitted);
@@ -180,7 +186,7 @@ fn one_covering_policy_is_enough_to_require_a_living_person() {
 fn papers_are_licensed_by_kind_and_use() {
     use dancu_proto::registry::CredentialType as C;
     type Rights<'a> = (&'a [O], &'a [F], &'a [C], bool);
-    let licence = |all: &[Rights<'_>]| {
+    let permissions = |all: &[Rights<'_>]| {
         let mut policies = Policies::default();
         let names: Vec<String> = (0..all.len()).map(|i| format!("p{i}")).collect();
         for (name, (operations, read, papers, sensitive)) in names.iter().zip(all) {
@@ -196,7 +202,7 @@ fn papers_are_licensed_by_kind_and_use() {
             policies = policies.with(&row(R::Policy(policy)));
         }
         let policies = policies.with(&row(R::Agency(Agency { policies: names, ..agency() })));
-        policies.licence("BANK", &good(), |_| None, 1).expect("covered")
+        policies.permissions("BANK", &good(), |_| None, 1).expect("covered")
     };
     let kinds = [C::DrivingLicence, C::Passport, C::HealthCertificate, C::Vaccination];
     let person = Person {
@@ -205,24 +211,25 @@ fn papers_are_licensed_by_kind_and_use() {
             .into(),
         ..Person::default()
     };
-    let seen = |licence: &Licence| {
-        let shown = licence.visible(person.clone()).credentials;
+    let seen = |permissions: &Permissions| {
+        let shown = permissions.visible(person.clone()).credentials;
         shown.iter().map(Credential::r#type).collect::<Vec<_>>()
     };
     let (reads, checks) = ([F::Credentials], [O::VerifyCredential]);
     // A policy that predates document types covers all types that are not sensitive.
-    let before = licence(&[(&checks, &reads, &[], false)]);
+    let before = permissions(&[(&checks, &reads, &[], false)]);
     assert_eq!(seen(&before), kinds[..2]);
     assert!(
         before.may_check(C::Passport.into(), "").is_ok()
             && before.may_check(C::Vaccination.into(), "").is_err()
     );
-    assert_eq!(seen(&licence(&[(&[], &reads, &[], true)])), kinds);
-    let driving = licence(&[(&checks, &reads, &[C::DrivingLicence], false)]);
+    assert_eq!(seen(&permissions(&[(&[], &reads, &[], true)])), kinds);
+    let driving = permissions(&[(&checks, &reads, &[C::DrivingLicence], false)]);
     assert_eq!(seen(&driving), kinds[..1]);
     assert_eq!(refused(driving.may_check(C::Passport.into(), "")), "ATTRIBUTE_NOT_PERMITTED");
     // Permission to read one type and to verify another does not permit reading the other.
-    let both = licence(&[(&[], &reads, &[C::DrivingLicence], false), (&checks, &[], &[C::Passport], false)]);
+    let both =
+        permissions(&[(&[], &reads, &[C::DrivingLicence], false), (&checks, &[], &[C::Passport], false)]);
     assert_eq!(seen(&both), kinds[..1]);
     assert!(
         both.may_check(C::Passport.into(), "").is_ok()
@@ -256,8 +263,9 @@ fn consent_limits_fields_person_and_time() {
     };
     let context = RequestContext { consent_id: "c-1".into(), ..context("account", B::Consent, "2.002341") };
     let policies = policies(agency());
-    let licence = |consent: ConsentRecord, now| policies.licence("BANK", &context, |_| Some(consent), now);
-    let held = licence(consent.clone(), 10).expect("it holds");
+    let permissions =
+        |consent: ConsentRecord, now| policies.permissions("BANK", &context, |_| Some(consent), now);
+    let held = permissions(consent.clone(), 10).expect("it holds");
     assert_eq!(refused(held.may_read(&[F::BirthName], "")), "");
     assert_eq!(refused(held.may_read(&[F::BirthDate], "")), "ATTRIBUTE_NOT_PERMITTED");
     assert_eq!((held.weakest(A::FullName), held.weakest(A::Age)), (Some(S::Folded), None));
@@ -272,36 +280,37 @@ fn consent_limits_fields_person_and_time() {
         (ConsentRecord { purposes: vec!["loan".into()], ..consent }, 13),
     ];
     for (i, (consent, now)) in cases.into_iter().enumerate() {
-        assert_eq!(refused(licence(consent, now)), "CONSENT_MISSING", "case {i} (from 0)");
+        assert_eq!(refused(permissions(consent, now)), "CONSENT_MISSING", "case {i} (from 0)");
     }
 }
 
 #[test]
 fn province_sees_its_residents_in_either_edition() {
-    let licence = |province: &str| {
+    let permissions = |province: &str| {
         let agency = Agency { provinces: vec![province.into()], ..agency() };
-        policies(agency).licence("BANK", &good(), |_| None, 1).expect("covered")
+        policies(agency).permissions("BANK", &good(), |_| None, 1).expect("covered")
     };
     // He lives in province 79 of the edition before the merger, which became part of 79 of the edition after it.
     let person = full_person();
-    assert!(licence("79").covers(&person) && !licence("01").covers(&person));
-    assert_eq!(refused(licence("01").may_touch(&person, "key")), "PERSON_NOT_FOUND");
+    assert!(permissions("79").covers(&person) && !permissions("01").covers(&person));
+    assert_eq!(refused(permissions("01").may_touch(&person, "key")), "PERSON_NOT_FOUND");
     let homeless = dancu_proto::registry::Person::default();
-    assert!(!licence("79").covers(&homeless), "who lives nowhere known is nobody's");
+    assert!(!permissions("79").covers(&homeless), "who lives nowhere known is nobody's");
     let abroad = Address { country: "FR".into(), ..Address::default() };
-    assert!(!licence("79").covers_address(&abroad));
+    assert!(!permissions("79").covers_address(&abroad));
     let at = |code: &str| Address {
         unit_code: code.into(),
         unit_edition: UnitEdition::V34.into(),
         ..Address::default()
     };
-    assert!(licence("79").covers_address(&at("79")) && !licence("79").covers_address(&at("01")));
+    assert!(permissions("79").covers_address(&at("79")) && !permissions("79").covers_address(&at("01")));
 }
 
 #[test]
 fn province_no_longer_sees_former_temporary_residents() {
     let agency = Agency { provinces: vec!["79".into()], ..agency() };
-    let on = |now_ms| policies(agency.clone()).licence("BANK", &good(), |_| None, now_ms).expect("covered");
+    let on =
+        |now_ms| policies(agency.clone()).permissions("BANK", &good(), |_| None, now_ms).expect("covered");
     let address =
         Address { unit_code: "79".into(), unit_edition: UnitEdition::V34.into(), ..Address::default() };
     let until = Some(PartialDate { year: 1970, month: 1, day: 2 });

@@ -43,7 +43,7 @@ use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{PolicyRow, TokenKeyRow};
 use ring::hmac::{self, HMAC_SHA256};
 
-use super::{Compiled, Licence, Policies, PolicyKey};
+use super::{Compiled, Permissions, Policies, PolicyKey};
 
 /// The length in bytes of a key, and of the entropy from which a command derives keys.
 pub const KEY_BYTES: usize = 32;
@@ -179,8 +179,8 @@ impl Policies {
     }
 
     /// The calling agency's token for a person. Empty if the call's permissions do not include tokens.
-    pub fn token(&self, uid: u64, licence: &Licence) -> String {
-        let agency = licence.agency().filter(|_| licence.does(Operation::Token));
+    pub fn token(&self, uid: u64, permissions: &Permissions) -> String {
+        let agency = permissions.agency().filter(|_| permissions.does(Operation::Token));
         agency.and_then(|agency| self.token_key(agency)).map(|key| key.token(uid)).unwrap_or_default()
     }
 
@@ -188,8 +188,8 @@ impl Policies {
     ///
     /// # Errors
     /// `PERSON_NOT_FOUND` if the token is not one of the caller's. The message is the same whatever is wrong with the token.
-    pub fn uid_of(&self, token: &str, licence: &Licence, at: &str) -> Result<u64, Rejection> {
-        let uid = match licence.agency() {
+    pub fn uid_of(&self, token: &str, permissions: &Permissions, at: &str) -> Result<u64, Rejection> {
+        let uid = match permissions.agency() {
             Some(agency) => self.token_key(agency).and_then(|key| key.uid(token)),
             None => {
                 self.agencies().filter_map(|agency| self.token_key(agency)).find_map(|key| key.uid(token))

@@ -8,7 +8,7 @@ use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{ErrorReason, Event, FactKind, Operation, Person, PersonField, Rejection, Write};
 
-use super::Licence;
+use super::Permissions;
 use super::refusal::named;
 use crate::event_kind::EventKind;
 use crate::fields::{self, Set};
@@ -87,7 +87,7 @@ fn imitated_by(field: PersonField) -> &'static [Operation] {
     }
 }
 
-impl Licence {
+impl Permissions {
     /// Whether a write must be proposed to a second officer. This depends only on the request, so it reveals nothing about a record.
     pub(crate) fn needs_approval(&self, write: &Write) -> bool {
         if self.approvals == Set::NONE {
@@ -123,7 +123,7 @@ impl Licence {
         !self.approvals.has(Operation::Annulment) || self.needs_approval(write)
     }
 
-    /// Like [`Licence::may_do`], for a write that is to be applied at once.
+    /// Like [`Permissions::may_do`], for a write that is to be applied at once.
     pub(crate) fn may_apply(&self, write: &Write, at: &str) -> Result<(), Rejection> {
         self.may_do(write, at)?;
         if self.needs_approval(write) {

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use dancu_defects::{self as defect, Defect};
 use dancu_domain::date;
-use dancu_domain::policy::{Licence, budget};
+use dancu_domain::policy::{Permissions, budget};
 use dancu_messages::{Message, api};
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
@@ -37,7 +37,7 @@ use tokio::task::JoinHandle;
 use tonic::Status;
 
 use super::call::Call;
-use super::read::LicensedView;
+use super::read::AuthorizedView;
 use super::status;
 use crate::raft::Error;
 
@@ -175,10 +175,10 @@ impl Call {
     /// As [`Call::write`].
     pub(super) async fn charge(
         self: &Arc<Self>,
-        licence: &Licence,
+        permissions: &Permissions,
         wrong: FailedAttempts,
     ) -> Result<ChargeOutcome, Status> {
-        match licence.agency().filter(|_| !wrong.new.is_empty()) {
+        match permissions.agency().filter(|_| !wrong.new.is_empty()) {
             Some(agency) => Box::pin(self.count(agency.clone(), wrong)).await,
             None => Ok(ChargeOutcome { left: wrong.left, ..ChargeOutcome::default() }),
         }
@@ -277,13 +277,13 @@ pub(super) struct EarlierAttempts {
     uncounted: Vec<u64>,
 }
 
-impl LicensedView {
+impl AuthorizedView {
     /// Checks that the agency has guess budget left for a person. This rarely needs to read from storage.
     ///
     /// # Errors
-    /// As [`LicensedView::earlier_attempts`].
+    /// As [`AuthorizedView::earlier_attempts`].
     pub fn has_guesses_left(&self, uid: u64) -> Result<Result<(), Rejection>, Status> {
-        let Some(agency) = self.licence().agency() else { return Ok(Ok(())) };
+        let Some(agency) = self.permissions().agency() else { return Ok(Ok(())) };
         let counted = self.uncounted.of(&agency.agency_id, uid).is_some_and(|claims| claims.is_empty());
         if counted && !self.may_have_spent(&agency.agency_id, uid) {
             return Ok(Ok(()));
@@ -294,9 +294,9 @@ impl LicensedView {
     /// Returns the earlier failed attempts of the caller's agency about a person.
     ///
     /// # Errors
-    /// `GUESS_BUDGET` when the budget is exhausted. See also [`LicensedView::failed`].
+    /// `GUESS_BUDGET` when the budget is exhausted. See also [`AuthorizedView::failed`].
     pub fn earlier_attempts(&self, uid: u64) -> Result<Result<EarlierAttempts, Rejection>, Status> {
-        let Some(agency) = self.licence().agency() else { return Ok(Ok(EarlierAttempts::default())) };
+        let Some(agency) = self.permissions().agency() else { return Ok(Ok(EarlierAttempts::default())) };
         // Read the local count first. A claim that is committed between the two reads then appears in both instead of in neither.
         let uncounted = self.uncounted.of(&agency.agency_id, uid);
         let mut row = budget::live(self.guesses(&agency.agency_id, uid)?, now_ms());

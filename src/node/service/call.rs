@@ -204,7 +204,7 @@ impl Call {
     }
 
     /// True if the caller is an authenticated agency, whose requests must be authorized by its policies.
-    pub(super) fn needs_licence(&self) -> bool {
+    pub(super) fn needs_permissions(&self) -> bool {
         matches!(self.caller(), Caller::Known(Principal::Agency(_)))
     }
 

@@ -3,7 +3,7 @@
 //!
 //! 1. `Shared::lookup` calls the method with a [`Lookup`].
 //! 2. The `Lookup` checks that the caller has the permissions that the method needs.
-//! 3. The method reads people through a [`LicensedView`], which is a view of the registry that enforces those permissions. The
+//! 3. The method reads people through a [`AuthorizedView`], which is a view of the registry that enforces those permissions. The
 //!    people found, the fields read and any verification results are collected in an `AccessRecordBuilder`.
 //! 4. The people count toward the daily limits of the calling officer, if there are any (see `officer.rs`).
 //! 5. `Audit::record` logs all of this together with the outcome, which is either OK or the reason for the rejection.
@@ -23,7 +23,7 @@ use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::policy::officers::DailyLimit;
 use dancu_domain::{feed, validate};
 use dancu_messages::api;
@@ -40,7 +40,7 @@ use super::access_record::{self, AccessRecordBuilder};
 use super::call::Call;
 use super::caller::Caller;
 use super::dispatch::ConnectionContext;
-use super::read::{self, LicensedView};
+use super::read::{self, AuthorizedView};
 use super::{Shared, status};
 use crate::raft::ReadMode;
 
@@ -243,12 +243,12 @@ impl Lookup {
     pub async fn read(
         &self,
         options: Option<&ReadOptions>,
-        need: impl FnOnce(&Licence) -> Result<(), Rejection>,
-    ) -> Result<LicensedView, Status> {
+        need: impl FnOnce(&Permissions) -> Result<(), Rejection>,
+    ) -> Result<AuthorizedView, Status> {
         let mode = read::mode(options)?;
         let asked = options.map_or(Consistency::Linearizable, ReadOptions::consistency);
         self.access_record.record().consistency = asked.into();
-        let asker = match (self.needs_licence(), self.asker.get()) {
+        let asker = match (self.needs_permissions(), self.asker.get()) {
             (false, _) => None,
             (true, Some(context)) => Some(context),
             (true, None) => {
@@ -262,10 +262,10 @@ impl Lookup {
         let reading = self.call.reading(mode).await?;
         self.call.readmit()?;
         let view =
-            LicensedView::of(reading, self.access_record.clone(), asker, self.shared.uncounted.clone())?;
-        self.daily_limits.get_or_init(|| view.licence().daily_limits().to_vec());
-        need(view.licence())?;
-        self.call.charge_quota(view.licence().agency(), 1).await?;
+            AuthorizedView::of(reading, self.access_record.clone(), asker, self.shared.uncounted.clone())?;
+        self.daily_limits.get_or_init(|| view.permissions().daily_limits().to_vec());
+        need(view.permissions())?;
+        self.call.charge_quota(view.permissions().agency(), 1).await?;
         Ok(view)
     }
 }
@@ -280,7 +280,7 @@ impl Lookup {
         &self,
         name: &str,
         asked: Option<&RequestContext>,
-    ) -> Result<(Feed, LicensedView), Status> {
+    ) -> Result<(Feed, AuthorizedView), Status> {
         let mut asked = asked.cloned().unwrap_or_default();
         validate::context_for_read(&asked)?;
         self.call.identify(&asked)?;
@@ -298,10 +298,14 @@ impl Lookup {
         let feed = found.filter(is_theirs).ok_or_else(unknown)?;
         let context = feed::context(&feed, Some(&asked));
         self.access_record.record().context = Some(context.clone());
-        let asker = self.needs_licence().then_some(&context);
-        let view =
-            LicensedView::of_feed(reading, self.access_record.clone(), asker, self.shared.uncounted.clone())?;
-        self.daily_limits.get_or_init(|| view.licence().daily_limits().to_vec());
+        let asker = self.needs_permissions().then_some(&context);
+        let view = AuthorizedView::of_feed(
+            reading,
+            self.access_record.clone(),
+            asker,
+            self.shared.uncounted.clone(),
+        )?;
+        self.daily_limits.get_or_init(|| view.permissions().daily_limits().to_vec());
         Ok((feed, view))
     }
 }

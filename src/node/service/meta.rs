@@ -5,7 +5,7 @@ use dancu_domain::matching::PROFILE;
 use dancu_proto::registry::{Consistency, ResponseMeta};
 
 use super::call::Call;
-use super::read::LicensedView;
+use super::read::AuthorizedView;
 
 impl Call {
     /// The metadata for a write that left the registry at `revision`. `record_revision` is 0 unless the write is about
@@ -25,11 +25,11 @@ impl Call {
     }
 
     /// The metadata for a read from `view`. `record_revision` is 0 unless the read is about one person.
-    pub(super) fn meta_of_read(&self, view: &LicensedView, record_revision: u64) -> ResponseMeta {
+    pub(super) fn meta_of_read(&self, view: &AuthorizedView, record_revision: u64) -> ResponseMeta {
         ResponseMeta {
             consistency_served: view.served.into(),
             staleness_bound_ms: view.staleness_bound_ms,
-            ..self.meta_of_write(view.revision(), view.licence().known(record_revision))
+            ..self.meta_of_write(view.revision(), view.permissions().known(record_revision))
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Parses the read mode of a request, and provides [`LicensedView`], a consistent view of the registry. The view enforces the
+//! Parses the read mode of a request, and provides [`AuthorizedView`], a consistent view of the registry. The view enforces the
 //! caller's permissions, and adds each person that it returns to the call's audit record. It reads people only through
 //! `records`, which hides protected data.
 
@@ -27,8 +27,8 @@ pub(super) use self::shown::shown;
 use dancu_domain::command::Alias;
 use dancu_domain::fields::Fields;
 use dancu_domain::outcome::Caveats;
-use dancu_domain::policy::Licence;
-use dancu_domain::protection::Veil;
+use dancu_domain::policy::Permissions;
+use dancu_domain::protection::Redaction;
 use dancu_domain::{matching, validate};
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
@@ -46,7 +46,7 @@ use crate::raft::{AsOf, Fault, NameCursor, PlaceFilter, ReadError, ReadMode, Rea
 
 /// A consistent view of local state at the requested position. It adds every person that it finds to the audit record, and it is
 /// the only way for a method to read a person.
-pub(super) struct LicensedView {
+pub(super) struct AuthorizedView {
     /// The rows.
     state: Records,
     /// The current rows, if `state` is a historical view.
@@ -60,7 +60,7 @@ pub(super) struct LicensedView {
     /// Collects the people found.
     access_record: AccessRecordBuilder,
     /// The caller's permissions.
-    licence: Licence,
+    permissions: Permissions,
     /// Failed verification attempts that the replicated state does not include yet.
     pub uncounted: Arc<Uncounted>,
 }
@@ -110,7 +110,7 @@ pub(super) fn mode(options: Option<&ReadOptions>) -> Result<ReadMode, Rejection>
     })
 }
 
-impl LicensedView {
+impl AuthorizedView {
     /// Creates a view with the permissions of the calling agency. If the caller is not an agency, nothing is hidden.
     ///
     /// # Errors
@@ -123,15 +123,15 @@ impl LicensedView {
         uncounted: Arc<Uncounted>,
     ) -> Result<Self, Status> {
         Self::licensed(reading, access_record, uncounted, |view, fault| match asker {
-            Some(asker) => licence(view, asker, fault),
-            None => Ok(Licence::everything()),
+            Some(asker) => permissions(view, asker, fault),
+            None => Ok(Permissions::everything()),
         })
     }
 
     /// Creates a view for a feed. Consents are not checked here, because a feed checks them for each person.
     ///
     /// # Errors
-    /// As [`LicensedView::of`].
+    /// As [`AuthorizedView::of`].
     pub fn of_feed(
         reading: Reading,
         access_record: AccessRecordBuilder,
@@ -139,9 +139,9 @@ impl LicensedView {
         uncounted: Arc<Uncounted>,
     ) -> Result<Self, Status> {
         Self::licensed(reading, access_record, uncounted, |view, _| {
-            let Some(asker) = asker else { return Ok(Licence::everything()) };
-            let licence = view.policies().covering(&asker.agency_id, asker, now_ms());
-            licence.map_err(|refused| status::rejected_at(&refused, view.revision()))
+            let Some(asker) = asker else { return Ok(Permissions::everything()) };
+            let permissions = view.policies().covering(&asker.agency_id, asker, now_ms());
+            permissions.map_err(|refused| status::rejected_at(&refused, view.revision()))
         })
     }
 
@@ -149,12 +149,12 @@ impl LicensedView {
         reading: Reading,
         access_record: AccessRecordBuilder,
         uncounted: Arc<Uncounted>,
-        licence: impl FnOnce(&StateView, &Fault) -> Result<Licence, Status>,
+        permissions: impl FnOnce(&StateView, &Fault) -> Result<Permissions, Status>,
     ) -> Result<Self, Status> {
         let Reading { state, at, served, staleness_bound_ms, fault } = reading;
         let view = state.view();
-        let licence = licence(&view, &fault)?;
-        if at.is_some() && !licence.knows_uids() {
+        let permissions = permissions(&view, &fault)?;
+        if at.is_some() && !permissions.knows_uids() {
             let refused = reject(
                 ErrorReason::AttributeNotPermitted,
                 "options.consistency",
@@ -162,20 +162,20 @@ impl LicensedView {
             );
             return Err(refused.into());
         }
-        let view = Records::new(view, &licence);
+        let view = Records::new(view, &permissions);
         let now = at.map(|_| view.clone());
         let state = match at {
             None => view,
             Some(at) => view.at(at).map_err(|error| status::from_read_error(&error, &fault))?,
         };
         access_record.set_view(state.revision(), served, staleness_bound_ms);
-        access_record.withhold(licence.withheld_days());
-        Ok(Self { state, now, served, staleness_bound_ms, fault, access_record, licence, uncounted })
+        access_record.withhold(permissions.withheld_days());
+        Ok(Self { state, now, served, staleness_bound_ms, fault, access_record, permissions, uncounted })
     }
 
     /// The caller's permissions.
-    pub fn licence(&self) -> &Licence {
-        &self.licence
+    pub fn permissions(&self) -> &Permissions {
+        &self.permissions
     }
 
     /// The caveats of every response from this view.
@@ -201,7 +201,8 @@ impl LicensedView {
 
     /// The view reduced to these fields, and those that determine the standing: see [`StateView::of_fields`].
     pub fn of_fields(self, fields: Fields) -> Self {
-        let fields = self.licence.looks_at(fields.union(Fields::IDENTITY).with(PersonField::PhysicalStatus));
+        let fields =
+            self.permissions.looks_at(fields.union(Fields::IDENTITY).with(PersonField::PhysicalStatus));
         Self { state: self.state.of_fields(fields), ..self }
     }
 
@@ -220,7 +221,7 @@ impl LicensedView {
     /// Returns the view as of a point in time.
     ///
     /// # Errors
-    /// As [`LicensedView::of`].
+    /// As [`AuthorizedView::of`].
     pub fn at_instant(self, instant_ms: u64) -> Result<Self, Status> {
         let state = self
             .state
@@ -244,7 +245,7 @@ impl LicensedView {
     /// Looks up the person of a single-person request, for which a missing person is an error.
     ///
     /// # Errors
-    /// `PERSON_NOT_FOUND` and `AMBIGUOUS_KEY` at the revision read; see [`LicensedView::failed`].
+    /// `PERSON_NOT_FOUND` and `AMBIGUOUS_KEY` at the revision read; see [`AuthorizedView::failed`].
     pub fn single_person(&self, key: &PersonKey, field: &str) -> Result<ResolvedPerson, Status> {
         self.person(key, field)?.map_err(|missing| self.refusal(&missing))
     }
@@ -252,7 +253,7 @@ impl LicensedView {
     /// The record with this uid, merged or not.
     ///
     /// # Errors
-    /// As [`LicensedView::single_person`].
+    /// As [`AuthorizedView::single_person`].
     pub fn record(&self, uid: u64, field: &str) -> Result<Person, Status> {
         let row = self.records().person(uid).map_err(|error| self.failed(&error))?;
         let person = row.and_then(|row| row.person);
@@ -267,7 +268,7 @@ impl LicensedView {
     /// returned it, before any fields are removed.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn standing(&self, person: &Person) -> Result<Standing, Status> {
         if self.now.is_none() && person.merged_into == 0 {
             return Ok(person.standing());
@@ -284,7 +285,7 @@ impl LicensedView {
     /// is historical.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn is_latest_at(&self, person: &Person, instant_ms: u64) -> Result<bool, Status> {
         let then = match self.now.clone().map(|now| now.at(AsOf::Instant(instant_ms))) {
             // An instant whose history has been deleted lies before this view.
@@ -300,16 +301,16 @@ impl LicensedView {
     /// A consent covers nobody who has died.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     fn may_see(&self, person: &Person, field: &str) -> Result<Result<(), Rejection>, Status> {
         Ok(self.check_access(person, field)?.inspect_err(|_| self.access_record.mark_unseen(person.uid)))
     }
 
     fn check_access(&self, person: &Person, field: &str) -> Result<Result<(), Rejection>, Status> {
-        if let Err(refused) = self.licence.of_person(person.uid, field) {
+        if let Err(refused) = self.permissions.of_person(person.uid, field) {
             return Ok(Err(refused));
         }
-        if self.licence.relies_on_consent() && self.standing(person)? == Standing::Deceased {
+        if self.permissions.relies_on_consent() && self.standing(person)? == Standing::Deceased {
             return Ok(Err(reject(ErrorReason::ConsentMissing, field, api::PERSON_DECEASED)));
         }
         Ok(if self.covers(person)? { Ok(()) } else { Err(not_found(field)) })
@@ -319,34 +320,34 @@ impl LicensedView {
     /// too.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn covers(&self, person: &Person) -> Result<bool, Status> {
-        let Some(now) = self.now.as_ref().filter(|_| self.licence.is_of_provinces()) else {
-            return Ok(self.licence.covers(person));
+        let Some(now) = self.now.as_ref().filter(|_| self.permissions.is_of_provinces()) else {
+            return Ok(self.permissions.covers(person));
         };
         let row = now.person(person.uid).map_err(|error| self.failed(&error))?;
-        Ok(row.and_then(|row| row.person).is_some_and(|person| self.licence.covers(&person)))
+        Ok(row.and_then(|row| row.person).is_some_and(|person| self.permissions.covers(&person)))
     }
 
     /// The rejection for a person who was not found. A caller that relies on one person's consent gets the same rejection for
     /// everyone else, whether they exist or not.
     fn person_not_found(&self, field: &str) -> Rejection {
-        self.licence.of_person(NOBODY, field).err().unwrap_or_else(|| not_found(field))
+        self.permissions.of_person(NOBODY, field).err().unwrap_or_else(|| not_found(field))
     }
 
     /// Returns the people who have this alias and whom the caller may see, ordered by uid.
     ///
     /// # Errors
-    /// `OPERATION_NOT_PERMITTED` in a view of the past, unless the caller may read history. See also [`LicensedView::failed`].
+    /// `OPERATION_NOT_PERMITTED` in a view of the past, unless the caller may read history. See also [`AuthorizedView::failed`].
     pub fn holders(&self, alias: &Alias) -> Result<Vec<Person>, Status> {
         self.may_list()?;
         self.visible_holders(alias)
     }
 
-    /// [`LicensedView::holders`] for the holders of a number, which a caller without the history gets as they are now.
+    /// [`AuthorizedView::holders`] for the holders of a number, which a caller without the history gets as they are now.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn visible_holders(&self, alias: &Alias) -> Result<Vec<Person>, Status> {
         let rows = self.records().holders(alias, usize::MAX).map_err(|error| self.failed(&error))?;
         let mut persons = Vec::with_capacity(rows.len());
@@ -362,7 +363,7 @@ impl LicensedView {
     /// Returns the uids of the records that were merged into this person's. See [`StateView::merged_into`].
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn merged_into(&self, person: &Person) -> Result<Vec<u64>, Status> {
         self.records().merged_into(person).map_err(|error| self.failed(&error))
     }
@@ -370,7 +371,7 @@ impl LicensedView {
     /// Returns the uid of the record into which this record was merged directly, if it is merged.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn merge_target(&self, uid: u64) -> Result<Option<u64>, Status> {
         self.records().merge_target(uid).map_err(|error| self.failed(&error))
     }
@@ -378,18 +379,18 @@ impl LicensedView {
     /// True if exactly one person has this alias. It does not reveal who.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn has_single_holder(&self, alias: &Alias) -> Result<bool, Status> {
         // Reading two is sufficient.
         let holders = self.records().holders(alias, 2).map_err(|error| self.failed(&error))?;
         Ok(holders.len() == 1)
     }
 
-    /// Searches by name (see [`StateView::named_in`]). Call [`LicensedView::record_shown_person`] for each person included
+    /// Searches by name (see [`StateView::named_in`]). Call [`AuthorizedView::record_shown_person`] for each person included
     /// in the response.
     ///
     /// # Errors
-    /// As [`LicensedView::holders`].
+    /// As [`AuthorizedView::holders`].
     pub fn named(
         &self,
         folded: &str,
@@ -415,7 +416,7 @@ impl LicensedView {
     /// The current state of a consent.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn consent(&self, id: &str) -> Result<Option<ConsentRecord>, Status> {
         self.state.consent(id).map_err(|error| self.failed(&error))
     }
@@ -423,7 +424,7 @@ impl LicensedView {
     /// The current state of all consents of a person.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn consents_of(&self, uid: u64) -> Result<Vec<ConsentRecord>, Status> {
         self.state.consents_of(uid).map_err(|error| self.failed(&error))
     }
@@ -431,7 +432,7 @@ impl LicensedView {
     /// Returns an agency's failed verification attempts about a person.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn guesses(&self, agency: &str, uid: u64) -> Result<Option<GuessRow>, Status> {
         self.state.guesses(agency, uid).map_err(|error| self.failed(&error))
     }
@@ -441,7 +442,7 @@ impl LicensedView {
         self.state.may_have_spent(agency, uid)
     }
 
-    /// Adds a person found by [`LicensedView::named`] or through a consent to the audit record, as part of the response.
+    /// Adds a person found by [`AuthorizedView::named`] or through a consent to the audit record, as part of the response.
     pub fn record_shown_person(&self, uid: u64) {
         self.record_person(uid, 0);
     }
@@ -459,12 +460,12 @@ impl LicensedView {
     /// What protections hide of a person from this caller, for data that is kept outside the record.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
-    pub fn veil(&self, uid: u64) -> Result<Veil, Status> {
-        if self.licence.sees_protected() {
-            return Ok(Veil::default());
+    /// See [`AuthorizedView::failed`].
+    pub fn redaction(&self, uid: u64) -> Result<Redaction, Status> {
+        if self.permissions.sees_protected() {
+            return Ok(Redaction::default());
         }
-        self.state.veil(uid).map_err(|error| self.failed(&error))
+        self.state.redaction(uid).map_err(|error| self.failed(&error))
     }
 
     /// Builds the result of a lookup. Hides the parts of the resolution that the caller may not see, and adds the caller's token.
@@ -477,22 +478,22 @@ impl LicensedView {
         if let Err(refused) = self.may_see_version(&person, field) {
             return Ok(Err(refused));
         }
-        if !self.licence.shows_numbers() {
+        if !self.permissions.shows_numbers() {
             resolution.superseded_by.clear();
         }
         // The token stands for the record that the key identified. If a merge turns out to be wrong and is annulled, the survivor's
         // token would identify a stranger.
         let is_merged = resolution.merged_from != 0 && !defect::has(Defect::TokenOfSurvivor);
         let identified = if is_merged { resolution.merged_from } else { person.uid };
-        resolution.token = self.state.policies().token(identified, &self.licence);
-        resolution.merged_from = self.licence.known(resolution.merged_from);
+        resolution.token = self.state.policies().token(identified, &self.permissions);
+        resolution.merged_from = self.permissions.known(resolution.merged_from);
         Ok(Ok(ResolvedPerson { standing: self.standing(&person)?, person, resolution, identified }))
     }
 
     /// Resolves a key regardless of where the person lives. An unknown token is rejected with `PERSON_NOT_FOUND`.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     fn resolve(&self, key: &PersonKey, field: &str) -> Result<Result<Resolved, Rejection>, Status> {
         match self.without_token(key, field) {
             Ok(key) => self.records().resolve(&key).map(Ok).map_err(|error| self.failed(&error)),
@@ -504,7 +505,7 @@ impl LicensedView {
     /// `field`. A method that can await should prefer `Lookup::person`.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn person(&self, key: &PersonKey, field: &str) -> Result<Result<ResolvedPerson, Rejection>, Status> {
         match self.key_to_fetch(key, field) {
             Ok(stored) => self.admit(key, self.records().resolve(&stored), field),
@@ -533,7 +534,7 @@ impl LicensedView {
             }
             Resolved::NotFound => Err(self.person_not_found(field)),
             // The key is not ambiguous to this agency if only one of the matches lives in its provinces.
-            Resolved::Ambiguous if self.licence.is_of_provinces() => {
+            Resolved::Ambiguous if self.permissions.is_of_provinces() => {
                 let alias = match &key.key {
                     Some(Key::OldIdNumber(number)) => Alias::OldId(number.clone()),
                     Some(Key::Credential(it)) => {
@@ -568,15 +569,15 @@ fn ambiguous(key: &PersonKey, field: &str) -> Rejection {
 }
 
 /// Computes the permissions of the context's agency from the policies in a view.
-fn licence(view: &StateView, asker: &RequestContext, fault: &Fault) -> Result<Licence, Status> {
+fn permissions(view: &StateView, asker: &RequestContext, fault: &Fault) -> Result<Permissions, Status> {
     let consent = match asker.legal_basis() {
         LegalBasis::Consent => {
             view.consent(&asker.consent_id).map_err(|error| status::from_read_error(&error.into(), fault))?
         }
         _ => None,
     };
-    let licence = view.policies().licence(&asker.agency_id, asker, |_| consent, now_ms());
-    licence.map_err(|refused| status::rejected_at(&refused, view.revision()))
+    let permissions = view.policies().permissions(&asker.agency_id, asker, |_| consent, now_ms());
+    permissions.map_err(|refused| status::rejected_at(&refused, view.revision()))
 }
 
 fn not_found(field: &str) -> Rejection {

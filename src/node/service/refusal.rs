@@ -15,12 +15,12 @@ use std::sync::Arc;
 
 use dancu_defects::{self as defect, Defect};
 use dancu_domain::date::day_in_viet_nam;
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::policy::budget::digest_of_write;
 use dancu_domain::policy::refusal::{
     Attempt, Directory as _, Disclosed, disclose, disclose_check, is_guess, named, names_outsider,
 };
-use dancu_domain::protection::Veil;
+use dancu_domain::protection::Redaction;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{Atomicity, RecordChange, Rejection, RequestContext, WriteOutcome};
 use dancu_proto::store::command::Op;
@@ -31,7 +31,7 @@ use tonic::Status;
 use super::access_record::AccessRecordBuilder;
 use super::budget::{self, FailedAttempts};
 use super::call::Call;
-use super::read::LicensedView;
+use super::read::AuthorizedView;
 use super::status;
 use crate::raft::{ReadMode, Submission};
 
@@ -91,19 +91,20 @@ impl Call {
     pub(super) async fn check_guess_budget(&self, command: &Command) -> Result<(), Status> {
         let Some(context) = &command.context else { return Ok(()) };
         let is_naming = command.writes().iter().any(|write| !named(write).is_empty());
-        if !self.needs_licence() || !is_naming {
+        if !self.needs_permissions() || !is_naming {
             return Ok(());
         }
         // If the node has no state or the agency is not authorized, the write itself reports that.
         let Ok(reading) = self.reading(ReadMode::AtLeast(1)).await else { return Ok(()) };
         let record = AccessRecordBuilder::default();
-        let Ok(view) = LicensedView::of(reading, record, Some(context), self.shared.uncounted.clone()) else {
+        let Ok(view) = AuthorizedView::of(reading, record, Some(context), self.shared.uncounted.clone())
+        else {
             return Ok(());
         };
         let mut guessed = Vec::new();
         for write in command.writes() {
-            if is_guess(write, context.seen_revision, view.licence())
-                || names_outsider(&view, view.licence(), write)?
+            if is_guess(write, context.seen_revision, view.permissions())
+                || names_outsider(&view, view.permissions(), write)?
             {
                 guessed.extend(named(write));
             }
@@ -133,18 +134,18 @@ impl Call {
             return Ok(answer);
         }
         let reading = self.reading(ReadMode::Linearizable).await?;
-        let asker = self.needs_licence().then_some(&asked.context);
-        let view = LicensedView::of(reading, record.clone(), asker, self.shared.uncounted.clone())?;
-        let licence = view.licence().clone();
+        let asker = self.needs_permissions().then_some(&asked.context);
+        let view = AuthorizedView::of(reading, record.clone(), asker, self.shared.uncounted.clone())?;
+        let permissions = view.permissions().clone();
         let outcomes = reply.outcomes().to_vec();
         let judged = machine::blocking(move || redact_outcomes(&view, &asked, outcomes)).await;
         let (mut told, wrong) =
             judged.map_err(|_| status::internal_bug("the thread of a refusal panicked"))??;
         record.add_people(&told.people);
         if let Some(reply::Reply::Checked(checked)) = &reply.reply {
-            self.account_for_preview(&checked.changes, &licence, record).await?;
+            self.account_for_preview(&checked.changes, &permissions, record).await?;
         }
-        let counted = self.charge(&licence, wrong).await?;
+        let counted = self.charge(&permissions, wrong).await?;
         for (position, people) in told.guesses {
             if let Some(until_ms) = people.iter().find_map(|uid| counted.refused.get(uid)) {
                 told.outcomes[position] = budget::over_budget(*until_ms).into();
@@ -158,14 +159,14 @@ impl Call {
     async fn account_for_preview(
         &self,
         changes: &[RecordChange],
-        licence: &Licence,
+        permissions: &Permissions,
         record: &AccessRecordBuilder,
     ) -> Result<(), Status> {
         let shown = || changes.iter().filter_map(|change| change.before.as_ref());
         let people: Vec<u64> = shown().map(|person| person.uid).collect();
         record.add_people(&people.iter().copied().collect());
         let today = day_in_viet_nam(now_ms());
-        for person in shown().filter(|person| Veil::of(person, &today).is_drawn()) {
+        for person in shown().filter(|person| Redaction::of(person, &today).is_active()) {
             record
                 .record()
                 .persons
@@ -173,22 +174,22 @@ impl Call {
                 .filter(|it| it.uid == person.uid)
                 .for_each(|it| it.through_protection = true);
         }
-        if people.is_empty() || licence.daily_limits().is_empty() {
+        if people.is_empty() || permissions.daily_limits().is_empty() {
             return Ok(());
         }
-        self.count_reads(licence.daily_limits(), &people).await
+        self.count_reads(permissions.daily_limits(), &people).await
     }
 }
 
 /// Returns the outcomes as the caller may see them, and the failed attempts among them.
 fn redact_outcomes(
-    view: &LicensedView,
+    view: &AuthorizedView,
     asked: &WriteRequest,
     outcomes: Vec<WriteOutcome>,
 ) -> Result<(Disclosed, FailedAttempts), Status> {
     let attempt = &asked.attempt;
     let disclose = if asked.is_check { disclose_check } else { disclose };
-    let mut told = disclose(view, view.licence(), attempt, outcomes)?;
+    let mut told = disclose(view, view.permissions(), attempt, outcomes)?;
     let mut wrong = FailedAttempts::default();
     for (position, people) in &told.guesses {
         let claim = attempt.claim(*position);

@@ -3,7 +3,7 @@
 //! - A `Rejection`, which comes from validating a request or evaluating a write, gets the status code that belongs to its reason
 //!   (see [`dancu_proto::status`]).
 //! - A `raft::Error` becomes UNAVAILABLE, DEADLINE_EXCEEDED, OUT_OF_RANGE, RESOURCE_EXHAUSTED or FAILED_PRECONDITION.
-//! - A disk failure during a read (`LicensedView::failed`) becomes UNAVAILABLE with the reason NODE_FAULT. The details go to the
+//! - A disk failure during a read (`AuthorizedView::failed`) becomes UNAVAILABLE with the reason NODE_FAULT. The details go to the
 //!   log, not to the caller.
 //! - tonic's own errors, for a message that is too large or is not valid protobuf, become INVALID_ARGUMENT.
 //!

@@ -188,22 +188,22 @@ fn messages_of_communes(uid: u64, context: &RequestContext) -> Vec<(&'static str
 }
 
 /// A permission scenario: the agency, and the purpose of its calls.
-struct Licence {
+struct Permissions {
     name: &'static str,
     agency: &'static str,
     purpose: &'static str,
 }
 
-const KINDS: [Licence; 5] = [
-    Licence { name: "everything", agency: AGENCY, purpose: "" },
-    Licence { name: "none", agency: "G00", purpose: "kyc" },
-    Licence { name: "suspended", agency: "G98", purpose: "kyc" },
-    Licence { name: "other purpose", agency: "BANK", purpose: "marketing" },
-    Licence { name: "verify a name", agency: "BANK", purpose: "kyc" },
+const KINDS: [Permissions; 5] = [
+    Permissions { name: "everything", agency: AGENCY, purpose: "" },
+    Permissions { name: "none", agency: "G00", purpose: "kyc" },
+    Permissions { name: "suspended", agency: "G98", purpose: "kyc" },
+    Permissions { name: "other purpose", agency: "BANK", purpose: "marketing" },
+    Permissions { name: "verify a name", agency: "BANK", purpose: "kyc" },
 ];
 
 /// The errors that a method may return in a scenario. If empty, any result is accepted except a permission error.
-fn may_end_with(kind: &Licence, method: &str) -> &'static [&'static str] {
+fn may_end_with(kind: &Permissions, method: &str) -> &'static [&'static str] {
     match kind.name {
         // Feeds are created by operators, and there is none.
         _ if method == "ChangeFeed/Follow" || method.starts_with("Subscriptions/") => &["FEED_UNKNOWN"],

@@ -14,7 +14,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Redirect, Response};
 use dancu_client::{Client, ClientError, ClientOptions};
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::validate::MAX_STALENESS_MS;
 use dancu_forms::{Field, Input, Mistake};
 use dancu_proto::registry::{
@@ -117,7 +117,7 @@ impl User {
         }
         let values = NAMES.map(|name| entries.get(name).to_owned());
         let stated = Context { values, certified: None, office: self.office.lock().clone() };
-        if entries.has(NAMES[1]) && stated.licence().is_some() {
+        if entries.has(NAMES[1]) && stated.permissions().is_some() {
             let [_, purpose, basis, ..] = stated.values;
             *self.purpose.lock() = Some([purpose, basis]);
         }
@@ -183,14 +183,14 @@ impl Context {
         RequestContext { purpose, legal_basis, procedure_code, case_id, ..RequestContext::default() }
     }
 
-    fn licence(&self) -> Option<Licence> {
-        self.office.as_ref()?.licence(self.stated())
+    fn permissions(&self) -> Option<Permissions> {
+        self.office.as_ref()?.permissions(self.stated())
     }
 
     /// Whether to offer something that needs an operation. True if the permissions are unknown.
     pub fn may(&self, operation: Operation) -> bool {
         let needs_records = matches!(operation, Operation::History | Operation::Review | Operation::Approve);
-        self.licence()
+        self.permissions()
             .is_none_or(|it| it.may(operation, "").is_ok() && (!needs_records || it.may_read_whole().is_ok()))
     }
 

@@ -28,7 +28,7 @@ use crate::level::{CHANGES, VERSION_4, VERSION_6};
 use crate::policy::budget::{CallsKey, GuessesKey};
 use crate::policy::keys::{AgencyKey, ConsentKey, ConsentOfKey};
 use crate::policy::officers::{DailyLimit, OfficerReadsKey};
-use crate::policy::{Licence, PolicyKey, budget, change, check};
+use crate::policy::{Permissions, PolicyKey, budget, change, check};
 use crate::rows::RowKey;
 
 /// Creates or replaces an agency, a procedure, a policy or a change feed, or deletes a change feed.
@@ -105,23 +105,23 @@ pub(crate) fn replace<V: View>(
 }
 
 /// The permissions of a command's agency. A caller that did not authenticate as an agency is unrestricted.
-pub(crate) fn licence<V: View>(
+pub(crate) fn permissions<V: View>(
     view: &V,
     counters: Counters,
     context: &RequestContext,
     licensed: bool,
-) -> Step<V, Licence> {
+) -> Step<V, Permissions> {
     if !licensed {
-        return Ok(Licence::everything());
+        return Ok(Permissions::everything());
     }
     let named = match context.legal_basis() {
         LegalBasis::Consent => consent(view, &context.consent_id)?,
         _ => None,
     };
     let policies = view.policies();
-    let licence = policies.licence(&context.agency_id, context, |_| named, counters.time_ms)?;
+    let permissions = policies.permissions(&context.agency_id, context, |_| named, counters.time_ms)?;
     // In cluster versions 0 and 1, all builds must decide identically, including those without permissions by document type.
-    Ok(if counters.level < CHANGES { licence.of_all_papers() } else { licence })
+    Ok(if counters.level < CHANGES { permissions.with_all_documents() } else { permissions })
 }
 
 fn consent<V: View>(view: &V, id: &str) -> Step<V, Option<ConsentRecord>> {
@@ -130,7 +130,7 @@ fn consent<V: View>(view: &V, id: &str) -> Step<V, Option<ConsentRecord>> {
 
 /// Records a consent. Repeating it changes nothing.
 pub(crate) fn grant<V: View>(at: &CommandContext<'_, V>, grant: &GrantConsent) -> Step<V, Decision> {
-    at.origin.licence.may(Operation::GrantConsent, "")?;
+    at.origin.permissions.may(Operation::GrantConsent, "")?;
     let Some(asked) = &grant.consent else {
         return Stop::rejected(ErrorReason::FieldInvalid, "consent", api::CONSENT_REQUIRED);
     };
@@ -171,8 +171,9 @@ pub(crate) fn withdraw<V: View>(at: &CommandContext<'_, V>, id: &str) -> Step<V,
     let Some(there) = consent(at.view, id)? else { return unknown() };
     if there.agency_id != at.origin.context.agency_id {
         let row = at.view.person(there.person_uid).map_err(Stop::View)?;
-        let is_near = row.and_then(|row| row.person.as_ref().map(|person| at.origin.licence.covers(person)));
-        if is_near != Some(true) || at.origin.licence.may(Operation::GrantConsent, "").is_err() {
+        let is_near =
+            row.and_then(|row| row.person.as_ref().map(|person| at.origin.permissions.covers(person)));
+        if is_near != Some(true) || at.origin.permissions.may(Operation::GrantConsent, "").is_err() {
             return unknown();
         }
     }

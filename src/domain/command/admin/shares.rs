@@ -84,7 +84,7 @@ fn cost<V>(
 fn outsiders<V>(at: &CommandContext<'_, V>, provinces: &[String], effects: &[Effect]) -> u64 {
     let is_outsider = |person: &Person| {
         let mut homes = person.permanent_residence.iter().flat_map(units::communes_of);
-        !at.origin.licence.covers(person)
+        !at.origin.permissions.covers(person)
             && !homes.any(|home| provinces.iter().any(|own| own == home.province_code))
     };
     let changed = effects.iter().filter_map(|effect| match effect {

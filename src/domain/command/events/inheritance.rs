@@ -91,7 +91,7 @@ fn is_in_viet_nam(address: Option<&Address>) -> bool {
 }
 
 fn may_read<V: View>(people: &Drafts<'_, V>, fields: &[F]) -> bool {
-    people.stamp.origin.licence.may_read(fields, "").is_ok()
+    people.stamp.origin.permissions.may_read(fields, "").is_ok()
 }
 
 /// Fills in the child's ethnicity and place of origin.
@@ -144,7 +144,7 @@ pub(crate) fn nationality<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step
 /// The record of a parent whose nationalities have changed since a child's birth, with those that the writer may know of that day.
 fn at_birth<V: View>(people: &Drafts<'_, V>, parent: Parent<'_>, child: &Person) -> Option<Person> {
     let Parent::Registered(parent) = parent else { return None };
-    let all = people.stamp.origin.licence.reads_history().then(|| people.facts(parent.uid))?;
+    let all = people.stamp.origin.permissions.reads_history().then(|| people.facts(parent.uid))?;
     let [then, later] = facts::neighbors(&all, &facts::new(FactKind::Nationality, child.birth_date));
     later.map(|_| Person {
         nationalities: then.map(|it| all[it].nationalities.clone()).unwrap_or_default(),
@@ -160,7 +160,7 @@ fn husband<V: View>(people: &Drafts<'_, V>, mother: &Person) -> Step<V, Option<P
     let Some(spouse) = relation(mother, RelationKind::Spouse) else { return Ok(None) };
     if is_link(spouse) {
         let record = people.record(spouse.person_uid)?;
-        return Ok(Some(record.filter(|it| people.stamp.origin.licence.covers(it)).unwrap_or_default()));
+        return Ok(Some(record.filter(|it| people.stamp.origin.permissions.covers(it)).unwrap_or_default()));
     }
     // An omitted nationality means VN, but a name alone is no evidence of that.
     let is_known =
@@ -183,7 +183,7 @@ pub(crate) fn residence<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V
     let is_readable = may_read(people, &[F::PermanentResidence, F::PhysicalStatus])
         && (file.is_empty() || may_read(people, &[F::ResidenceFileNo]));
     let is_minor = younger(child, ADULT, &day_in_viet_nam(people.stamp.counters.time_ms));
-    let is_permitted = |home: &&Address| people.stamp.origin.licence.covers_address(home);
+    let is_permitted = |home: &&Address| people.stamp.origin.permissions.covers_address(home);
     let Some(home) = common_home(&carers).filter(is_permitted).filter(|_| is_readable && is_minor).cloned()
     else {
         people.doubts.push((Doubt::NoResidence, "birth.child.permanent_residence"));

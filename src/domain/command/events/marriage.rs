@@ -158,7 +158,7 @@ fn check_couple<V: View>(people: &mut Drafts<'_, V>, sides: &[Side], on: &Partia
             && facts::last(&people.facts(side.uid), FactKind::Marriage).is_none()
     };
     let is_long_ago = surely_before(&date::years_after(on, 1), &date::day_of(people.stamp.counters.time_ms));
-    let may_know = people.stamp.origin.licence.may_read(&[PersonField::MaritalStatus], "").is_ok();
+    let may_know = people.stamp.origin.permissions.may_read(&[PersonField::MaritalStatus], "").is_ok();
     if is_long_ago && (may_know || sides.len() == 1) && sides.iter().all(has_unknown_past) {
         people
             .doubts
@@ -170,7 +170,8 @@ fn check_couple<V: View>(people: &mut Drafts<'_, V>, sides: &[Side], on: &Partia
 /// An imported record may show a marriage only by its role in the household.
 fn warn_if_spouse_of_head<V: View>(people: &mut Drafts<'_, V>, sides: &[Side]) {
     use PersonField as F;
-    let known = |uid| (uid != 0).then(|| people.get(uid)).filter(|it| people.stamp.origin.licence.covers(it));
+    let known =
+        |uid| (uid != 0).then(|| people.get(uid)).filter(|it| people.stamp.origin.permissions.covers(it));
     let is_married = |side: &&Side| {
         let head = known(side.spouse.person_uid).filter(|it| it.household_role() == HouseholdRole::Head);
         known(side.uid).is_some_and(|it| {
@@ -204,7 +205,7 @@ fn redate<V: View>(people: &mut Drafts<'_, V>, side: &Side, position: usize, on:
     }
     // Only a reader of whole records may see the sources.
     let reports_document =
-        is_new_document && people.corrects == 0 && people.stamp.origin.licence.may_read_whole().is_ok();
+        is_new_document && people.corrects == 0 && people.stamp.origin.permissions.may_read_whole().is_ok();
     let is_redated = people.corrects == 0 && held.is_some_and(|held| date::compare(&held, on).0.is_ne());
     if is_redated
         && !act::has_document(people)
@@ -369,7 +370,7 @@ fn implied_end<V: View>(
     }
     let Some(stated) = &previous.relative else {
         // The warning reveals the marital status, which no other rule for a marriage of two registered people reads.
-        let may_know = people.stamp.origin.licence.may_read(&[PersonField::MaritalStatus], "").is_ok();
+        let may_know = people.stamp.origin.permissions.may_read(&[PersonField::MaritalStatus], "").is_ok();
         let before = |uid: u64| people.drafts()[&uid].before().unwrap_or(people.get(uid));
         if may_know && !other.is_some_and(|other| spouse::confirms_marriage(before(other), before(side.uid)))
         {

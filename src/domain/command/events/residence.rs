@@ -75,7 +75,7 @@ pub(crate) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         let before = people.get(uid).clone();
         // Hosting a stay gives access to a person, but no say in where else they live.
         let is_elsewhere = |home: &Option<Address>| {
-            home.as_ref().is_some_and(|home| !people.stamp.origin.licence.covers_address(home))
+            home.as_ref().is_some_and(|home| !people.stamp.origin.permissions.covers_address(home))
         };
         if is_elsewhere(&before.permanent_residence) && is_elsewhere(&change.to) {
             return Stop::rejected(ErrorReason::EventConflict, "move.to", api::MOVE_ELSEWHERE);
@@ -181,7 +181,7 @@ fn compare<V: View>(people: &Drafts<'_, V>, all: &[Fact], position: usize, new: 
 /// Notes that an event changes only a drafted person's past. A writer who may not read the past must not learn whether it did.
 pub(crate) fn note_earlier_fact<V: View>(people: &mut Drafts<'_, V>, uid: u64, field: &'static str) {
     people.doubts.push((Doubt::EarlierFact, field));
-    if !people.stamp.origin.licence.reads_history() {
+    if !people.stamp.origin.permissions.reads_history() {
         people.must_change(uid);
     }
 }
@@ -208,7 +208,7 @@ pub(crate) fn deregister<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Der
         .get(uid)
         .permanent_residence
         .as_ref()
-        .is_some_and(|home| !people.stamp.origin.licence.covers_address(home))
+        .is_some_and(|home| !people.stamp.origin.permissions.covers_address(home))
     {
         return Stop::rejected(ErrorReason::EventConflict, PERSON, api::DEREGISTRATION_ELSEWHERE);
     }
@@ -279,7 +279,7 @@ fn update_households<V: View>(
     for uid in members(people, file)?.into_iter().filter(|member| !moving.contains(member)) {
         let member = people.record(uid)?.unwrap_or_default();
         // A comparison would reveal the address of a member whom the writer may not read.
-        if !people.stamp.origin.licence.covers(&member)
+        if !people.stamp.origin.permissions.covers(&member)
             || member.permanent_residence.is_some_and(|home| !is_one_home(&home, &to))
         {
             people.doubts.push((Doubt::HouseholdAddress, "move.to"));

@@ -14,20 +14,21 @@ use crate::command::view::{Step, View};
 use crate::consistency::{is_one_home, is_within_term, overlap};
 use crate::date::{day_in_viet_nam, day_of, surely_before};
 use crate::facts::{self, stays};
-use crate::policy::Licence;
+use crate::policy::Permissions;
 
 const STAY: FactKind = FactKind::TemporaryResidence;
 
 /// Records a temporary or current residence of a drafted person.
 pub(crate) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Move) -> Step<V> {
-    let (licence, today) = (people.stamp.origin.licence, day_in_viet_nam(people.stamp.counters.time_ms));
+    let (permissions, today) =
+        (people.stamp.origin.permissions, day_in_viet_nam(people.stamp.counters.time_ms));
     let has_ended = change.until.is_some_and(|last| surely_before(&last, &today));
     let is_unconfirmed = people.stamp.request != Some(ChangeRequestKind::Stay)
-        && needs_confirmation(licence, people.get(uid), change, &today);
+        && needs_confirmation(permissions, people.get(uid), change, &today);
     if is_unconfirmed {
         people.must_change(uid);
     } else if let Some(to) = &change.to {
-        licence.vouch_for(people.edit(uid), to, has_ended);
+        permissions.vouch_for(people.edit(uid), to, has_ended);
     }
     match change.kind() {
         ResidenceKind::Temporary if people.stamp.request == Some(ChangeRequestKind::Stay) => {
@@ -42,22 +43,23 @@ pub(crate) fn record<V: View>(people: &mut Drafts<'_, V>, uid: u64, change: &Mov
 
 /// Whether another agency must confirm a temporary or current residence that this writer records.
 pub(crate) fn needs_confirmation(
-    licence: &Licence,
+    permissions: &Permissions,
     person: &Person,
     change: &Move,
     today: &PartialDate,
 ) -> bool {
     let is_past = |day: Option<PartialDate>| day.is_some_and(|day| surely_before(&day, today));
     let (home, mut stays) = (person.permanent_residence.as_ref(), person.temporary_residences.iter());
-    if !licence.is_of_communes() || home.is_some_and(|home| licence.covers_address(home)) {
+    if !permissions.is_of_communes() || home.is_some_and(|home| permissions.covers_address(home)) {
         return false;
     }
-    if licence.covers(person) {
+    if permissions.covers(person) {
         // A host may renew a stay, but not claim days from before it.
         let first_day = TemporaryResidence { address: None, since: change.since, until: change.since };
         return is_past(change.since)
             && !stays.any(|it| {
-                overlap(it, &first_day) && it.address.as_ref().is_some_and(|it| licence.covers_address(it))
+                overlap(it, &first_day)
+                    && it.address.as_ref().is_some_and(|it| permissions.covers_address(it))
             });
     }
     // A person without any residence has no commune to confirm a past stay, which gives no access either.

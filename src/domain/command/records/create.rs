@@ -87,10 +87,10 @@ fn same_person<V: View>(
 /// written all of it.
 fn may_compare<V: View>(people: &Drafts<'_, V>, row: &Arc<PersonRow>, existing: &Person) -> Step<V, bool> {
     let origin = &people.stamp.origin;
-    if origin.licence.may_touch(existing, "").is_err() {
+    if origin.permissions.may_touch(existing, "").is_err() {
         return Ok(false);
     }
-    if origin.licence.may_read_whole().is_ok() {
+    if origin.permissions.may_read_whole().is_ok() {
         return Ok(true);
     }
     let mut version = row.clone();
@@ -120,8 +120,8 @@ fn namesake<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, Option<
     let mut doubtful = !has_number && holders.len() == most;
     for uid in holders {
         let Some(row) = people.view.person(uid).map_err(Stop::View)? else { continue };
-        let licence = &people.stamp.origin.licence;
-        let near = |existing: &&Person| licence.may_touch(existing, "").is_ok();
+        let permissions = &people.stamp.origin.permissions;
+        let near = |existing: &&Person| permissions.may_touch(existing, "").is_ok();
         let Some(stored) = row.person.as_ref().filter(near).filter(|it| may_be_one(it, person)) else {
             continue;
         };

@@ -135,7 +135,7 @@ fn take_over<V: View>(
         return Ok((!is_misfiled).then_some(old));
     };
     // The reason would reveal the status and the date of a document that the writer may not see.
-    let is_within_reach = people.stamp.origin.licence.may_touch(&holder, NUMBER).is_ok();
+    let is_within_reach = people.stamp.origin.permissions.may_touch(&holder, NUMBER).is_ok();
     if is_within_reach { taken(field, detail) } else { taken(NUMBER, api::CREDENTIAL_ALREADY_ISSUED) }
 }
 

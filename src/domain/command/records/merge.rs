@@ -71,9 +71,9 @@ fn check_losses<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: u
 }
 
 fn warn_of_dropped_values<V: View>(people: &mut Drafts<'_, V>, survivor: u64, duplicate: &Person) {
-    let licence = people.stamp.origin.licence;
+    let permissions = people.stamp.origin.permissions;
     let dropped = dropped_fields(people.get(survivor), duplicate)
-        .filter(|field| licence.may_read(&[*field], "").is_ok());
+        .filter(|field| permissions.may_read(&[*field], "").is_ok());
     people.doubts.extend(dropped.map(|field| match field {
         F::MaritalStatus => (Doubt::MaritalStatusDropped, "duplicate"),
         F::Nationalities => (Doubt::NationalityDropped, "duplicate"),
@@ -379,14 +379,14 @@ mod tests {
 
     #[test]
     fn document_issued_after_the_death_of_the_survivor_is_doubted() {
-        let licence = Credential {
+        let permissions = Credential {
             r#type: CredentialType::DrivingLicence.into(),
             number: "790123456789".into(),
             status: CredentialStatus::Valid.into(),
             issued_on: Some(date("2024-01-01")),
             ..Credential::default()
         };
-        let mut r = twice(|it| it.credentials.push(licence));
+        let mut r = twice(|it| it.credentials.push(permissions));
         record_death(&mut r, 1, false);
         assert_eq!(doubts(&mut r, context(), merge(1, 2)), [Doubt::EventDate]);
     }

@@ -124,7 +124,7 @@ fn check_recorded_acts<V: View>(people: &mut Drafts<'_, V>, uid: u64, stored: &[
         && let Some(ended) = facts::end_of(&all, previous).and_then(|end| end.on)
         && !surely_before(&years_after(&ended, 1), &facts::known_from(listed))
         && people.may_warn(&[])
-        && people.stamp.origin.licence.reads_history()
+        && people.stamp.origin.permissions.reads_history()
     {
         people.doubts.push((Doubt::EndedMarriage, "person.marital_status"));
     }
@@ -142,7 +142,7 @@ fn observe_home<V: View>(people: &mut Drafts<'_, V>, uid: u64, stored: &[Fact]) 
     if !is_dated
         && homes::has_left(stored, home)
         && people.may_warn(&[PersonField::PermanentResidence])
-        && people.stamp.origin.licence.reads_history()
+        && people.stamp.origin.permissions.reads_history()
     {
         people.doubts.push((Doubt::FormerAddress, "person.permanent_residence"));
     }

@@ -56,7 +56,7 @@ impl Act {
             Self::Correction(_) if people.corrects == 0 => Doubt::ActCorrected,
             _ => return,
         };
-        if people.may_warn(&[]) && people.stamp.origin.licence.reads_history() {
+        if people.may_warn(&[]) && people.stamp.origin.permissions.reads_history() {
             people.doubts.push((doubt, field));
         }
     }

@@ -53,10 +53,10 @@ pub(crate) fn holders_of<V: View>(
         .map(|key| people.find_row(Some(key), "holder"))
         .transpose()?
         .map(|row| crate::command::view::uid_of(&row));
-    let licence = people.stamp.origin.licence;
+    let permissions = people.stamp.origin.permissions;
     let mut meant = all
         .iter()
-        .filter(|(it, _)| named.is_none_or(|uid| uid == it.uid) && licence.may_touch(it, "").is_ok());
+        .filter(|(it, _)| named.is_none_or(|uid| uid == it.uid) && permissions.may_touch(it, "").is_ok());
     let Some((first, certificate)) = meant.next() else { return Ok(Vec::new()) };
     if meant.any(|(_, other)| !is_same_certificate(certificate, other)) {
         return Stop::rejected(ErrorReason::AmbiguousKey, field, api::CREDENTIAL_SEVERAL_HOLDERS);

@@ -327,14 +327,14 @@ fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -
 /// Whether a household has members, but none whom the writer has access to, before or after the write. An annulment only
 /// restores a membership.
 fn is_elsewhere<V: View>(people: &Drafts<'_, V>, file: &str) -> Step<V, bool> {
-    let licence = people.stamp.origin.licence;
-    if !people.has_current_rules() || !licence.is_of_provinces() || people.annuls.is_some() {
+    let permissions = people.stamp.origin.permissions;
+    if !people.has_current_rules() || !permissions.is_of_provinces() || people.annuls.is_some() {
         return Ok(false);
     }
     let members = super::household::members(people, file)?;
     for &uid in &members {
         let was_covered = people.drafts().contains_key(&uid) && people.had_access(uid);
-        if was_covered || people.record(uid)?.is_some_and(|it| licence.covers(&it)) {
+        if was_covered || people.record(uid)?.is_some_and(|it| permissions.covers(&it)) {
             return Ok(false);
         }
     }

@@ -52,13 +52,13 @@ pub(crate) fn is_broken<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Step<
 
 /// Whether an event would have been rejected if the record had had its new birth date, as far as the writer may know that event.
 fn contradicts_birth<V: View>(people: &Drafts<'_, V>, person: &Person) -> Step<V, bool> {
-    let (born, licence) = (person.birth_date.unwrap_or_default(), people.stamp.origin.licence);
-    if !people.may_warn(&[]) || !licence.reads_history() || licence.may_read_whole().is_err() {
+    let (born, permissions) = (person.birth_date.unwrap_or_default(), people.stamp.origin.permissions);
+    if !people.may_warn(&[]) || !permissions.reads_history() || permissions.may_read_whole().is_err() {
         return Ok(false);
     }
     for kind in [RelationKind::Mother, RelationKind::Father] {
         let parent = people.record(linked(person, kind).unwrap_or_default())?;
-        if parent.is_some_and(|parent| licence.covers(&parent) && had_died_before(kind, &parent, &born)) {
+        if parent.is_some_and(|parent| permissions.covers(&parent) && had_died_before(kind, &parent, &born)) {
             return Ok(true);
         }
     }
@@ -153,7 +153,7 @@ fn observation_of<'a>(all: &'a [Fact], marriage: &'a Fact) -> Option<&'a Fact> {
 /// who may read the past.
 pub(crate) fn stale_update<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Option<Doubt> {
     use WriteKind::{AnnulDeath, AnnulFact, AnnulMarriage, Patch, Update};
-    let (stored, licence) = (&draft.row.as_ref()?.facts, people.stamp.origin.licence);
+    let (stored, permissions) = (&draft.row.as_ref()?.facts, people.stamp.origin.permissions);
     let is_annulled = |it: &Fact| {
         it.annulled.as_ref().is_some_and(|by| matches!(by.write(), AnnulDeath | AnnulFact | AnnulMarriage))
     };
@@ -161,8 +161,8 @@ pub(crate) fn stale_update<V: View>(people: &Drafts<'_, V>, draft: &Draft) -> Op
     if !matches!(people.kind, Patch | Update)
         || !stored.iter().any(|it| is_annulled(it) || is_corrected(it))
         || !people.may_warn(&[])
-        || !licence.reads_history()
-        || licence.may_read_whole().is_err()
+        || !permissions.reads_history()
+        || permissions.may_read_whole().is_err()
     {
         return None;
     }

@@ -68,14 +68,14 @@ pub(crate) fn find<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Opt
 /// Returns the uid of a record of which `new` is a probable duplicate. The search covers only people whom the writer may know, and
 /// is skipped if the writer may not read the compared fields.
 pub(crate) fn find_probable<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Option<u64>> {
-    let licence = people.stamp.origin.licence;
+    let permissions = people.stamp.origin.permissions;
     let applies = people.has_current_rules() && !people.is_import && is_comparable(new);
-    if !applies || licence.may_read(&COMPARED, "").is_err() {
+    if !applies || permissions.may_read(&COMPARED, "").is_err() {
         return Ok(None);
     }
     let mother_of = |child: &Person| -> Step<V, Option<Person>> {
         let Some(uid) = linked_mother(child) else { return Ok(None) };
-        Ok(people.record(uid)?.filter(|mother| licence.covers(mother)))
+        Ok(people.record(uid)?.filter(|mother| permissions.covers(mother)))
     };
     // The holders of a CMND number are few, so a common name cannot hide one of them behind the limit on namesakes.
     let numbers = new.old_id_numbers.iter().cloned().map(Alias::OldId);
@@ -122,7 +122,7 @@ fn first<V: View>(
 fn may_know<V: View>(people: &Drafts<'_, V>, person: &Person, row: &PersonRow) -> bool {
     let origin = &people.stamp.origin;
     let is_own = row.written_by.as_ref().is_some_and(|by| by.agency_id == origin.context.agency_id);
-    (is_own && person.unconfirmed_provinces.is_empty()) || origin.licence.covers(person)
+    (is_own && person.unconfirmed_provinces.is_empty()) || origin.permissions.covers(person)
 }
 
 /// Whether two children have the same gender and mother. A mother does not use a name twice, so if their names are equal too,

@@ -50,9 +50,9 @@ pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         numbers.extend(aliases::effects(&people, draft)?);
     }
     let unusual = doubt::check(&people)?.into_iter().map(i32::from).collect();
-    let licence = &people.stamp.origin.licence;
+    let permissions = &people.stamp.origin.permissions;
     let is_near =
-        |draft: &Draft| draft.before().into_iter().chain([&draft.after]).any(|it| licence.covers(it));
+        |draft: &Draft| draft.before().into_iter().chain([&draft.after]).any(|it| permissions.covers(it));
     let others = people.drafts.iter().filter(|(uid, draft)| **uid != people.first && is_near(draft));
     let others = others.map(|(uid, _)| *uid).collect();
     let created = people.drafts.values().any(|draft| draft.row.is_none());

@@ -20,9 +20,9 @@ type Stranger = (String, u64);
 /// Compares the parties of a write with their records, and lets the write find the outsiders that it may name. This precedes all
 /// other rules, so that a wrong name reveals nothing else. The result is for [`check_own_act`].
 pub(crate) fn admit<V: View>(people: &mut Drafts<'_, V>, write: &Write) -> Step<V, Vec<Stranger>> {
-    let (licence, parties) = (people.stamp.origin.licence, outsiders::parties(write));
-    people.from_anywhere = outsiders::moves_in(write, licence);
-    let may_be_own = outsiders::annuls_act(write) && licence.is_of_provinces();
+    let (permissions, parties) = (people.stamp.origin.permissions, outsiders::parties(write));
+    people.from_anywhere = outsiders::moves_in(write, permissions);
+    let may_be_own = outsiders::annuls_act(write) && permissions.is_of_provinces();
     if !people.has_current_rules() || (parties.is_empty() && !may_be_own) {
         return Ok(Vec::new());
     }
@@ -34,22 +34,22 @@ pub(crate) fn admit<V: View>(people: &mut Drafts<'_, V>, write: &Write) -> Step<
         Some(Life::Birth(birth)) => birth.child.as_ref().and_then(|child| child.permanent_residence.as_ref()),
         _ => None,
     };
-    let has_resident = home.is_some_and(|home| licence.covers_address(home))
-        || found.iter().filter_map(|(person, ..)| person.as_ref()).any(|it| licence.covers(it));
+    let has_resident = home.is_some_and(|home| permissions.covers_address(home))
+        || found.iter().filter_map(|(person, ..)| person.as_ref()).any(|it| permissions.covers(it));
     let mut strangers = Vec::new();
     for (person, field, key) in found {
         let mut given = parties.iter().filter(|party| outsiders::is_key_of(&key, party)).peekable();
         let is_welcome = people.from_anywhere || (has_resident && outsiders::identifies(write, &key));
         let unknown = match given.peek() {
             None => api::PERSON_NOT_FOUND,
-            Some(_) if is_welcome || !licence.is_of_provinces() => api::PARTY_NOT_FOUND,
+            Some(_) if is_welcome || !permissions.is_of_provinces() => api::PARTY_NOT_FOUND,
             Some(_) => api::PARTY_NEEDS_RESIDENT,
         };
         let Some(person) = person else {
             return Stop::rejected(ErrorReason::PersonNotFound, &field, unknown);
         };
-        licence.of_person(person.uid, &field)?;
-        match (licence.covers(&person), given.all(|party| describes(party, &person))) {
+        permissions.of_person(person.uid, &field)?;
+        match (permissions.covers(&person), given.all(|party| describes(party, &person))) {
             (true, true) => continue,
             (true, false) => return Stop::rejected(ErrorReason::EventConflict, &field, api::PARTY_DIFFERS),
             (false, true) if is_welcome => {}

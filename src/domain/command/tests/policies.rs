@@ -437,8 +437,8 @@ fn with_entropy(register: &mut Register, seed: u8, op: Op) -> Option<Answer> {
 /// The agency's token of a person; empty if it gets none.
 fn token(register: &Register, uid: u64) -> String {
     let policies = register.policies();
-    let licence = policies.licence(&context().agency_id, &context(), |_| None, 1);
-    licence.map(|licence| policies.token(uid, &licence)).unwrap_or_default()
+    let permissions = policies.permissions(&context().agency_id, &context(), |_| None, 1);
+    permissions.map(|permissions| policies.token(uid, &permissions)).unwrap_or_default()
 }
 
 #[test]
@@ -473,15 +473,15 @@ fn tokens_last_as_long_as_the_licence() {
     assert_eq!(token(&register, 1), first);
 
     // Removing all of the agency's policies does.
-    let licence = |policies| ApplyPoliciesRequest {
+    let permissions = |policies| ApplyPoliciesRequest {
         agencies: vec![Agency { policies, ..agency() }],
         ..ApplyPoliciesRequest::default()
     };
-    with_entropy(&mut register, 5, Op::ApplyPolicies(licence(Vec::new())));
+    with_entropy(&mut register, 5, Op::ApplyPolicies(permissions(Vec::new())));
     let key = PolicyKey::TokenKey(context().agency_id);
     let kept = register.policy_rows.get(&key).and_then(|row| row.row.clone());
     assert!(matches!(kept, Some(Row::TokenKey(row)) if row.key.is_empty()));
-    with_entropy(&mut register, 6, Op::ApplyPolicies(licence(vec!["p".into()])));
+    with_entropy(&mut register, 6, Op::ApplyPolicies(permissions(vec!["p".into()])));
     let second = token(&register, 1);
     assert!(!second.is_empty() && second != first);
     assert_eq!(licensed(&mut register, by(&first)), "PERSON_NOT_FOUND key");

@@ -20,7 +20,7 @@ use super::timelines::{facts_of, settles};
 use super::{applied, create, patch, record, refused, update};
 use crate::access;
 use crate::level::{VERSION_4, needed};
-use crate::protection::{Veil, WHEREABOUTS};
+use crate::protection::{Redaction, WHEREABOUTS};
 
 const LAST_DAY: PartialDate = PartialDate { year: 2030, ..TODAY };
 
@@ -62,8 +62,8 @@ fn protected_from(provinces: &[&str]) -> Register {
     register
 }
 
-fn veil(register: &Register, uid: u64) -> Veil {
-    Veil::of(&record(register, uid), &TODAY)
+fn redaction(register: &Register, uid: u64) -> Redaction {
+    Redaction::of(&record(register, uid), &TODAY)
 }
 
 fn members(register: &Register, file: &str) -> Vec<u64> {
@@ -88,15 +88,15 @@ fn unmerge(duplicate: u64) -> Kind {
 fn protection_holds_through_its_last_day_or_until_it_is_lifted() {
     let mut r = protected();
     assert!(!applied(&run(&mut r, hide(1))).2, "a repeated order changes nothing");
-    let on = |day| Veil::of(&record(&r, 1), &day).hides_whereabouts();
+    let on = |day| Redaction::of(&record(&r, 1), &day).hides_whereabouts();
     assert_eq!([on(LAST_DAY), on(PartialDate { day: 16, ..LAST_DAY })], [true, false]);
     let lift = |kind| SetProtection { decision: "13/QĐ".into(), until: None, lift: true, ..order(1, kind) };
     assert!(!applied(&run(&mut r, Kind::SetProtection(lift(ProtectionKind::Past)))).2);
     assert!(applied(&run(&mut r, Kind::SetProtection(lift(ProtectionKind::Whereabouts)))).2);
-    assert!(!veil(&r, 1).is_drawn());
+    assert!(!redaction(&r, 1).is_active());
     let mut shown = record(&r, 1);
     assert_eq!(shown.protections[0].lifted_by, "13/QĐ");
-    veil(&r, 1).hide_values(&mut shown);
+    redaction(&r, 1).hide_values(&mut shown);
     assert!(shown.protections.is_empty() && shown.permanent_residence.is_some(), "the mark stays secret");
 }
 
@@ -170,7 +170,7 @@ fn values_from_a_writer_without_the_right_are_stored_and_hidden() {
         applied(&send(&mut r, moves(1, ResidenceKind::Permanent, "01", file)));
         assert_eq!(members(&r, file), [1]);
     }
-    assert!(members(&r, "HS1").is_empty() && veil(&r, 1).hides_whereabouts());
+    assert!(members(&r, "HS1").is_empty() && redaction(&r, 1).hides_whereabouts());
     assert_eq!(
         (record(&r, 1).permanent_residence, record(&r, 1).current_residence),
         (home("01"), home("46"))
@@ -316,7 +316,7 @@ fn newborn_inherits_the_protection_but_no_hidden_address() {
         let child = Some(Person { birth_date: Some(TODAY), ..of(Gender::Male, 0) });
         let birth = event(Life::Birth(Birth { child, mother: key(1), ..Birth::default() }));
         let (child, ..) = applied(&if is_by_agency { send(&mut r, birth) } else { run(&mut r, birth) });
-        assert!(veil(&r, child).hides_whereabouts());
+        assert!(redaction(&r, child).hides_whereabouts());
         assert_eq!(
             (record(&r, child).permanent_residence, record(&r, 1).permanent_residence),
             (address, home("79"))
@@ -344,7 +344,7 @@ fn inherited_protection_is_extended_with_the_parents_but_never_shortened() {
         for write in writes {
             applied(&run(&mut r, write));
         }
-        let on = |year| Veil::of(&record(&r, 3), &PartialDate { year, ..LAST_DAY }).hides_whereabouts();
+        let on = |year| Redaction::of(&record(&r, 3), &PartialDate { year, ..LAST_DAY }).hides_whereabouts();
         assert_eq!([on(childs_last_year), on(childs_last_year + 1)], [true, false], "{childs_last_year}");
     }
 }
@@ -394,10 +394,10 @@ fn merge_and_its_annulment_leave_both_records_protected() {
     for (survivor, duplicate) in [(1, 2), (2, 1)] {
         let mut r = protected();
         applied(&send(&mut r, merge(survivor, duplicate)));
-        assert!(veil(&r, survivor).hides_whereabouts(), "{survivor}");
+        assert!(redaction(&r, survivor).hides_whereabouts(), "{survivor}");
         assert_eq!(members(&r, "HS1").len(), usize::from(survivor == 1));
         applied(&send(&mut r, unmerge(duplicate)));
-        assert!(veil(&r, 1).hides_whereabouts() && veil(&r, 2).hides_whereabouts());
+        assert!(redaction(&r, 1).hides_whereabouts() && redaction(&r, 2).hides_whereabouts());
         assert_eq!(record(&r, 1).phone_numbers, ["0901111111"]);
     }
 }
@@ -406,11 +406,11 @@ fn merge_and_its_annulment_leave_both_records_protected() {
 fn seal_hides_earlier_versions_but_never_an_imported_record() {
     let mut r = protected();
     let (_, sealed_at, _) = applied(&run(&mut r, Kind::SetProtection(order(2, ProtectionKind::Past))));
-    assert_eq!([sealed_at - 1, sealed_at].map(|revision| veil(&r, 2).seals(revision)), [true, false]);
+    assert_eq!([sealed_at - 1, sealed_at].map(|revision| redaction(&r, 2).seals(revision)), [true, false]);
     let exported = record(&r, 2);
     let mut other = register([], &[], &[]);
     let (uid, revision, _) = applied(&run(&mut other, kind(create(exported))));
-    assert!(veil(&other, uid).is_drawn() && !veil(&other, uid).seals(revision));
+    assert!(redaction(&other, uid).is_active() && !redaction(&other, uid).seals(revision));
 }
 
 /// A man (1) who married a woman (2), and a stranger (3). The woman's past is sealed after the `later` events.

@@ -8,7 +8,7 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{ChangeRequestKind, ErrorReason, Rejection, RequestContext, Written};
 
 use crate::command::view::{Counters, Effect};
-use crate::policy::Licence;
+use crate::policy::Permissions;
 
 /// The result of one write.
 pub(crate) struct Applied {
@@ -53,7 +53,7 @@ pub(crate) struct Origin<'a> {
     /// Random bytes from the leader.
     pub(crate) entropy: &'a [u8],
     /// The writer's permissions.
-    pub(crate) licence: &'a Licence,
+    pub(crate) permissions: &'a Permissions,
 }
 
 /// The context of one write. It supplies the metadata of the versions that the write creates.

@@ -173,7 +173,7 @@ impl<'a, V: View> Drafts<'a, V> {
     fn may_touch(&self, row: &PersonRow, field: &str) -> Result<(), Rejection> {
         match &row.person {
             Some(person) if !self.from_anywhere && !self.outsiders.contains(&person.uid) => {
-                self.stamp.origin.licence.may_touch(person, field)
+                self.stamp.origin.permissions.may_touch(person, field)
             }
             _ => Ok(()),
         }
@@ -254,7 +254,7 @@ impl<'a, V: View> Drafts<'a, V> {
                 holders.first().copied()
             }
             Some(Key::Token(token)) => {
-                Some(view.policies().uid_of(token, self.stamp.origin.licence, field)?)
+                Some(view.policies().uid_of(token, self.stamp.origin.permissions, field)?)
             }
         };
         uid.map_or_else(missing, |uid| self.person_row(uid, field))
@@ -360,7 +360,7 @@ impl<'a, V: View> Drafts<'a, V> {
     pub(crate) fn had_access(&self, uid: u64) -> bool {
         self.drafts[&uid]
             .before()
-            .is_none_or(|before| self.stamp.origin.licence.may_touch(before, "").is_ok())
+            .is_none_or(|before| self.stamp.origin.permissions.may_touch(before, "").is_ok())
     }
 
     /// Gives a drafted person a new version, even if the record does not change.
@@ -394,7 +394,7 @@ impl<'a, V: View> Drafts<'a, V> {
     pub(crate) fn may_warn(&self, fields: &[PersonField]) -> bool {
         self.has_current_rules()
             && self.sees_warnings
-            && self.stamp.origin.licence.may_read(fields, "").is_ok()
+            && self.stamp.origin.permissions.may_read(fields, "").is_ok()
     }
 
     pub(crate) fn not_in_future(&self, day: Option<&PartialDate>, field: &str) -> Result<(), Rejection> {

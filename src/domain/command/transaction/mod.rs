@@ -4,6 +4,6 @@ pub(super) mod context;
 pub(super) mod drafts;
 pub(super) mod history;
 pub(super) mod links;
+pub(super) mod redacted;
 pub(super) mod rosters;
-pub(super) mod veiled;
 pub(super) mod versions;

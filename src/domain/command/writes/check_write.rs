@@ -9,7 +9,7 @@ use dancu_proto::store::{CheckedWrite, PersonRow};
 
 use super::write;
 use crate::command::transaction::context::CommandContext;
-use crate::command::transaction::veiled::Veiled;
+use crate::command::transaction::redacted::Redacted;
 use crate::command::view::{Decision, Effect, Step, Stop, View, decision};
 use crate::policy::outsiders;
 use crate::{editions, validate};
@@ -23,9 +23,9 @@ pub(crate) fn decide<V: View>(
     write: &Write,
     wants_preview: bool,
 ) -> Step<V, Decision> {
-    let licence = at.origin.licence;
+    let permissions = at.origin.permissions;
     validate::context_for_write(at.origin.context)?;
-    licence.may_do(write, "")?;
+    permissions.may_do(write, "")?;
     let (written, needs_approval) = match write::decide_or_propose(at.view, &at.write_context(0), write) {
         Ok((applied, needs_approval)) => (applied.written, needs_approval),
         Err(Stop::Rejected(why)) => return Ok(decision(Vec::new(), Reply::Write(why.into()), at.counters)),
@@ -35,7 +35,7 @@ pub(crate) fn decide<V: View>(
     let person_uid = if written.changed { 0 } else { written.person_uid };
     let outcome =
         Written { person_uid, changed: written.changed, unusual: written.unusual, ..Written::default() };
-    let has_preview = wants_preview && licence.may_read_whole().is_ok();
+    let has_preview = wants_preview && permissions.may_read_whole().is_ok();
     let changes = if has_preview { preview(at, write)? } else { Vec::new() };
 
     let reply = if needs_approval || !changes.is_empty() {
@@ -46,12 +46,15 @@ pub(crate) fn decide<V: View>(
     Ok(decision(Vec::new(), reply, at.counters))
 }
 
-/// The records that a write would change, as the writer sees them. On a view that is veiled already, the write finds no hidden
+/// The records that a write would change, as the writer sees them. On a view that is redacted already, the write finds no hidden
 /// value to put back.
 fn preview<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Vec<RecordChange>> {
-    let licence = at.origin.licence;
-    let (applied, _) =
-        write::decide_or_propose(&Veiled::new(at.view, licence, at.counters), &at.write_context(0), write)?;
+    let permissions = at.origin.permissions;
+    let (applied, _) = write::decide_or_propose(
+        &Redacted::new(at.view, permissions, at.counters),
+        &at.write_context(0),
+        write,
+    )?;
     let record = |row: &PersonRow| editions::reworded(row, at.counters.level).or_else(|| row.person.clone());
     let mut changes = Vec::new();
     for effect in &applied.effects {
@@ -62,8 +65,8 @@ fn preview<V: View>(at: &CommandContext<'_, V>, write: &Write) -> Step<V, Vec<Re
         if generates_personal_id {
             after.personal_id.clear();
         }
-        if before.as_ref().is_none_or(|before| licence.covers(before)) {
-            let visible = |person: Person| licence.visible(person);
+        if before.as_ref().is_none_or(|before| permissions.covers(before)) {
+            let visible = |person: Person| permissions.visible(person);
             changes.push(RecordChange {
                 before: before.map(visible),
                 after: Some(visible(after)),

@@ -23,7 +23,7 @@ pub(crate) fn one<V: View>(
     trail: &mut Trail,
 ) -> Step<V, Decision> {
     validate::context_for_write(at.origin.context)?;
-    at.origin.licence.may_apply(write, "")?;
+    at.origin.permissions.may_apply(write, "")?;
     let (outcome, effects, counters) = single(at, 0, write, trail)?;
     Ok(decision(effects, Reply::Write(outcome), counters))
 }
@@ -37,7 +37,7 @@ pub(crate) fn several<V: View>(
     validate::context_for_write(at.origin.context)?;
     validate::writes(&set.writes)?;
     for (position, write) in set.writes.iter().enumerate() {
-        located(|path| at.origin.licence.may_apply(write, path), || format!("writes[{position}]"))?;
+        located(|path| at.origin.permissions.may_apply(write, path), || format!("writes[{position}]"))?;
     }
     let (outcomes, effects, counters) = match Atomicity::try_from(set.atomicity) {
         Ok(Atomicity::Each) => each(at, &set.writes, trail)?,

@@ -38,7 +38,7 @@ pub(crate) fn change<V: View>(
     }
     let begins = asked.changes.iter().any(|change| change.person_uid != 0);
     if begins {
-        at.origin.licence.may(Operation::Subscribe, "")?;
+        at.origin.permissions.may(Operation::Subscribe, "")?;
     }
     let (mut rosters, mut people, mut outcomes) =
         (Rosters::new(at.view, at.counters.time_ms), Vec::new(), Vec::new());
@@ -100,10 +100,10 @@ fn apply<V: View>(
 /// Rejects a person whom the feed would not report, also for a renewal.
 fn check_province<V: View>(at: &CommandContext<'_, V>, feed: &Feed, uid: u64) -> Step<V, ()> {
     let row = at.view.person(uid).map_err(Stop::View)?;
-    let licence = at.origin.licence.clone().within(&feed.provinces);
+    let permissions = at.origin.permissions.clone().within(&feed.provinces);
     if !row
-        .zip(licence)
-        .is_some_and(|(row, licence)| row.person.as_ref().is_some_and(|it| licence.covers(it)))
+        .zip(permissions)
+        .is_some_and(|(row, permissions)| row.person.as_ref().is_some_and(|it| permissions.covers(it)))
     {
         return Stop::rejected(ErrorReason::PersonNotFound, "subject", api::READ_PERSON_NOT_FOUND);
     }
@@ -133,7 +133,7 @@ fn begin<V: View>(
         let detail = api::SubscriptionPersonLimit { max: MAX_REFERENCES };
         return Stop::rejected(ErrorReason::SubscriptionLimit, "reference", detail);
     }
-    let withheld_ms = u64::from(at.origin.licence.withheld_days()) * DAY_MS;
+    let withheld_ms = u64::from(at.origin.permissions.withheld_days()) * DAY_MS;
     Ok(SubscriptionRow {
         reference: reference.to_owned(),
         records,

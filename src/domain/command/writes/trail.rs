@@ -33,8 +33,8 @@ use crate::command::view::{Counters, Effect, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
 use crate::event_kind::EventKind;
 use crate::level::{VERSION_6, has_current_rules};
-use crate::policy::Licence;
-use crate::protection::{Veil, ordered};
+use crate::policy::Permissions;
+use crate::protection::{Redaction, ordered};
 use crate::{access, facts};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
@@ -54,7 +54,7 @@ pub(crate) struct Trail {
     persons: Vec<AccessedPerson>,
     withheld_days: u32,
     /// The current day, if the writer may see through protections.
-    unveiled_on: Option<PartialDate>,
+    unredacted_on: Option<PartialDate>,
     /// The ID of the change request that the command is about.
     request_id: String,
     /// The context of a write that a change request applies, which also names the proposer.
@@ -68,9 +68,9 @@ impl Trail {
     }
 
     /// Notes the permissions under which the writes are made.
-    pub(crate) fn under(&mut self, licence: &Licence, now_ms: u64) {
-        self.withheld_days = licence.withheld_days();
-        self.unveiled_on = licence.sees_protected().then(|| day_in_viet_nam(now_ms));
+    pub(crate) fn under(&mut self, permissions: &Permissions, now_ms: u64) {
+        self.withheld_days = permissions.withheld_days();
+        self.unredacted_on = permissions.sees_protected().then(|| day_in_viet_nam(now_ms));
     }
 
     /// Adds the people of a write, beginning with the person whom it is about.
@@ -95,7 +95,7 @@ impl Trail {
                 protection,
                 action,
             };
-            let through_protection = previous.iter().chain([row]).any(|version| self.unveils(version));
+            let through_protection = previous.iter().chain([row]).any(|version| self.reveals(version));
             let changed = AccessedPerson { through_protection, ..person(uid, write) };
             if uid == subject {
                 self.persons[first] = changed;
@@ -129,7 +129,7 @@ impl Trail {
         };
         for record in people.iter().filter(|_| self.is_kept) {
             let through_protection =
-                self.unveiled_on.is_some_and(|today| Veil::of(record, &today).is_drawn());
+                self.unredacted_on.is_some_and(|today| Redaction::of(record, &today).is_active());
             self.persons.push(AccessedPerson { through_protection, ..person(record.uid, write.clone()) });
         }
     }
@@ -170,9 +170,9 @@ impl Trail {
     }
 
     /// True if the writer sees through a protection of this version.
-    fn unveils(&self, version: &PersonRow) -> bool {
-        let protected = self.unveiled_on.as_ref().zip(version.person.as_ref());
-        protected.is_some_and(|(today, person)| Veil::of(person, today).is_drawn())
+    fn reveals(&self, version: &PersonRow) -> bool {
+        let protected = self.unredacted_on.as_ref().zip(version.person.as_ref());
+        protected.is_some_and(|(today, person)| Redaction::of(person, today).is_active())
     }
 
     /// Removes the writes added so far, because their batch was aborted.

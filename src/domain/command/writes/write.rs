@@ -12,7 +12,7 @@ use crate::command::records::{create, credential, eid, merge, numbers, protectio
 use crate::command::rules::{book, finish, parties};
 use crate::command::transaction::context::{Applied, WriteContext};
 use crate::command::transaction::drafts::Drafts;
-use crate::command::transaction::veiled::Veiled;
+use crate::command::transaction::redacted::Redacted;
 use crate::command::view::{Effect, Step, Stop, View};
 use crate::command::{annul, replay};
 use crate::event_kind::EventKind;
@@ -20,7 +20,7 @@ use crate::{editions, validate};
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
 pub(crate) fn decide<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
-    let mut applied = decide_veiled(view, stamp, write)?;
+    let mut applied = decide_redacted(view, stamp, write)?;
     for effect in &mut applied.effects {
         if let Effect::PutPerson { row, .. } = effect {
             editions::fit(row)?;
@@ -41,15 +41,15 @@ pub(crate) fn decide_or_propose<V: View>(
             decide(view, &WriteContext { request: Some(ChangeRequestKind::Proposal), ..*stamp }, write)?,
             true,
         )),
-        decided => Ok((decided?, stamp.origin.licence.needs_approval(write))),
+        decided => Ok((decided?, stamp.origin.permissions.needs_approval(write))),
     }
 }
 
-fn decide_veiled<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
-    let view = Veiled::for_write(view, stamp);
+fn decide_redacted<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
+    let view = Redacted::for_write(view, stamp);
     let mut people = Drafts::new(&view, stamp);
-    people.sees_warnings = stamp.origin.licence.may_know_why(write);
-    people.may_undo = stamp.request.is_some() || stamp.origin.licence.may_undo(write);
+    people.sees_warnings = stamp.origin.permissions.may_know_why(write);
+    people.may_undo = stamp.request.is_some() || stamp.origin.permissions.may_undo(write);
     people.kind = trail::kind_of_write(write);
     people.event = EventKind::of_write(write);
     let kind = validate::frame(write, stamp.counters.level)?;

@@ -4,7 +4,7 @@
 
 use dancu_domain::access;
 use dancu_domain::command::Alias;
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_proto::registry::{
     HouseholdMember, HouseholdRole, ListAttributeSetsRequest, ListAttributeSetsResponse, Person, PersonField,
     ReadAttributeSetRequest, ReadAttributeSetResponse, ReadHouseholdRequest, ReadHouseholdResponse,
@@ -14,7 +14,7 @@ use tonic::Status;
 
 use crate::service::call::Call;
 use crate::service::lookup::Lookup;
-use crate::service::read::{LicensedView, ResolvedPerson, valid_key};
+use crate::service::read::{AuthorizedView, ResolvedPerson, valid_key};
 
 /// The fields shown for each member of a household.
 const MEMBER_FIELDS: [PersonField; 5] = [
@@ -47,7 +47,7 @@ async fn attributes(
 ) -> Result<ReadPersonAttributesResponse, Status> {
     let key = valid_key(request.key.clone(), "key")?;
     let fields = access::fields(&request.fields)?;
-    let need = |licence: &Licence| licence.may_read(&fields, "fields");
+    let need = |permissions: &Permissions| permissions.may_read(&fields, "fields");
     let view = call.read(request.options.as_ref(), need).await?;
     let ResolvedPerson { person, resolution, standing, .. } = call.single_person(&view, &key, "key").await?;
     let resolution = view.marked(resolution, person.uid, |field| fields.contains(&field))?;
@@ -70,7 +70,7 @@ async fn attribute_set(
     let code = request.context.as_ref().map_or("", |context| &context.procedure_code);
     let set = access::set_of(code, view.procedure(code))?;
     let fields: Vec<PersonField> = set.fields().collect();
-    view.licence().may_read(&fields, "context.procedure_code")?;
+    view.permissions().may_read(&fields, "context.procedure_code")?;
     let ResolvedPerson { person, resolution, standing, .. } = call.single_person(&view, &key, "key").await?;
     let resolution = view.marked(resolution, person.uid, |field| fields.contains(&field))?;
     call.access_record.set_fields(&fields);
@@ -89,7 +89,7 @@ async fn household(
     request: &mut ReadHouseholdRequest,
 ) -> Result<ReadHouseholdResponse, Status> {
     let key = valid_key(request.key.clone(), "key")?;
-    let need = |licence: &Licence| licence.may_read(&MEMBER_FIELDS, "");
+    let need = |permissions: &Permissions| permissions.may_read(&MEMBER_FIELDS, "");
     let view = call.read(request.options.as_ref(), need).await?;
     let ResolvedPerson { person, standing, resolution, .. } = call.single_person(&view, &key, "key").await?;
     let (standing, cancelled) = (standing.into(), resolution.cancelled);
@@ -108,7 +108,7 @@ async fn household(
     Ok(ReadHouseholdResponse { meta, residence_file_no, members, standing, cancelled, receipt: None })
 }
 
-fn member(view: &LicensedView, person: Person) -> Result<HouseholdMember, Status> {
+fn member(view: &AuthorizedView, person: Person) -> Result<HouseholdMember, Status> {
     Ok(HouseholdMember {
         standing: view.standing(&person)?.into(),
         person_uid: person.uid,

@@ -1,6 +1,6 @@
 //! The ChangeRequests service. `domain::requests` has the rules; the leader takes the steps, and any node serves the reads.
 
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::requests::{self, Role};
 use dancu_domain::{level, matching};
 use dancu_messages::api;
@@ -18,7 +18,7 @@ use tonic::Status;
 
 use crate::service::call::Call;
 use crate::service::lookup::Lookup;
-use crate::service::read::{FoundRequest, LicensedView, valid_key};
+use crate::service::read::{AuthorizedView, FoundRequest, valid_key};
 use crate::service::{status, write};
 
 /// The default and the maximum number of requests on a page.
@@ -94,7 +94,8 @@ async fn list(
         return Err(status::invalid("submitted", api::CHANGE_REQUEST_FILTER_WITH_SUBMITTED));
     }
     asked.person = asked.person.map(|key| valid_key(Some(key), "person")).transpose()?;
-    let need = |licence: &Licence| if asked.submitted { Ok(()) } else { requests::may_review(licence) };
+    let need =
+        |permissions: &Permissions| if asked.submitted { Ok(()) } else { requests::may_review(permissions) };
     let view = call.read(None, need).await?;
     view.require_level(level::FACTS)?;
     let mut caller =
@@ -111,7 +112,7 @@ async fn list(
 }
 
 struct Listing {
-    view: LicensedView,
+    view: AuthorizedView,
     caller: RequestContext,
     asked: ListChangeRequestsRequest,
     deadline: Instant,
@@ -150,7 +151,7 @@ impl Listing {
         let person = asked.person.as_ref().map(|key| view.single_person(key, "person")).transpose()?;
         let queues = match asked.submitted {
             true => vec![requests::queue_of_submitter(agency)],
-            false => requests::queues_to_review(view.licence(), agency),
+            false => requests::queues_to_review(view.permissions(), agency),
         };
         let (mut after, mut taken, now_ms) = (asked.after.clone(), String::new(), now_ms());
         while Instant::now() < self.deadline {

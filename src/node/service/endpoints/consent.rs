@@ -62,9 +62,9 @@ async fn checked(call: &Lookup, request: CheckConsentRequest) -> Result<ConsentR
         view.refusal(&unknown)
     };
     let consent = view.consent(&request.consent_id)?.ok_or_else(unknown)?;
-    let is_own = view.licence().agency().is_some_and(|agency| agency.agency_id == consent.agency_id);
+    let is_own = view.permissions().agency().is_some_and(|agency| agency.agency_id == consent.agency_id);
     if !is_own {
-        view.licence().may(Operation::GrantConsent, "").map_err(|_| unknown())?;
+        view.permissions().may(Operation::GrantConsent, "").map_err(|_| unknown())?;
         // Returning the reason why the person is hidden would reveal that the consent exists. A disk failure reveals nothing.
         let hidden = |why: Status| if why.code() == Code::Internal { why } else { unknown() };
         view.record(consent.person_uid, "consent_id").map_err(hidden)?;
@@ -73,16 +73,16 @@ async fn checked(call: &Lookup, request: CheckConsentRequest) -> Result<ConsentR
     let row = Sight::person(&view, consent.person_uid).map_err(|error| view.failed(&error))?;
     let applies = row.and_then(|row| row.person).is_some_and(|it| policy::keeps_consents(&it));
     let in_force = applies && policy::in_force(&consent, now_ms());
-    let consent = ConsentRecord { person_uid: view.licence().known(consent.person_uid), ..consent };
+    let consent = ConsentRecord { person_uid: view.permissions().known(consent.person_uid), ..consent };
     Ok(ConsentResponse { meta: Some(call.meta_of_read(&view, 0)), consent: Some(consent), in_force })
 }
 
 async fn listed(call: &Lookup, request: ListConsentsRequest) -> Result<ListConsentsResponse, Status> {
     let key = valid_key(request.key, "key")?;
-    let view = call.read(None, |licence| licence.may(Operation::GrantConsent, "")).await?;
+    let view = call.read(None, |permissions| permissions.may(Operation::GrantConsent, "")).await?;
     let person = call.single_person(&view, &key, "key").await?.person;
     let mut consents = view.consents_of(person.uid)?;
-    consents.iter_mut().for_each(|consent| consent.person_uid = view.licence().known(consent.person_uid));
+    consents.iter_mut().for_each(|consent| consent.person_uid = view.permissions().known(consent.person_uid));
     let answer =
         ListConsentsResponse { meta: Some(call.meta_of_read(&view, person.record_revision)), consents };
     call.sendable(answer, "key")

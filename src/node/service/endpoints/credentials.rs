@@ -2,7 +2,7 @@
 //! identity account. Each write becomes one Raft command. `domain::command` defines how the status of a document or an account
 //! may change.
 
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::{credential, date};
 use dancu_messages::{Text, api};
 use dancu_proto::error::reject;
@@ -19,7 +19,7 @@ use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
 use crate::service::lookup::Lookup;
-use crate::service::read::{LicensedView, ResolvedPerson, valid_key};
+use crate::service::read::{AuthorizedView, ResolvedPerson, valid_key};
 use crate::service::status;
 
 service! {
@@ -77,13 +77,13 @@ service! {
 /// The credentials of a person, and whether each is in force today.
 async fn held(call: &Lookup, request: ReadCredentialsRequest) -> Result<ReadCredentialsResponse, Status> {
     let key = valid_key(request.key, "key")?;
-    let need = |licence: &Licence| licence.may_read(&[PersonField::Credentials], "");
+    let need = |permissions: &Permissions| permissions.may_read(&[PersonField::Credentials], "");
     let view = call.read(request.options.as_ref(), need).await?;
     let ResolvedPerson { person, standing, .. } = call.single_person(&view, &key, "key").await?;
     call.access_record.set_fields(&[PersonField::Credentials]);
     let meta = Some(call.meta_of_read(&view, person.record_revision));
     // A verdict can depend on a document that the caller may not see.
-    let credentials = view.licence().visible((*person).clone()).credentials;
+    let credentials = view.permissions().visible((*person).clone()).credentials;
     let today = date::day_in_viet_nam(now_ms());
     let verdict = |document| {
         let verdict = credential::verdict_for(&person, document, &today);
@@ -96,7 +96,7 @@ async fn held(call: &Lookup, request: ReadCredentialsRequest) -> Result<ReadCred
 /// Limits a verdict to what the view can know. A version of the record that was superseded by the end of the day `on` does not show
 /// whether the document had been revoked by then.
 pub(super) fn as_far_as_known(
-    view: &LicensedView,
+    view: &AuthorizedView,
     holder: &Person,
     verdict: CredentialVerdict,
     on: &PartialDate,
@@ -110,7 +110,7 @@ pub(super) fn as_far_as_known(
 /// and the key must not be a canceled personal id. An account is used now, so `to_use` reads the current state even for AS_OF.
 async fn account(call: &Lookup, request: ReadEidRequest, to_use: bool) -> Result<ReadEidResponse, Status> {
     let key = valid_key(request.key, "key")?;
-    let need = |licence: &Licence| licence.may_read(&[PersonField::EidAccount], "");
+    let need = |permissions: &Permissions| permissions.may_read(&[PersonField::EidAccount], "");
     let options = request.options.as_ref().filter(|it| !to_use || it.consistency() != Consistency::AsOf);
     let view = call.read(options, need).await?;
     let ResolvedPerson { person, standing, resolution, .. } = call.single_person(&view, &key, "key").await?;

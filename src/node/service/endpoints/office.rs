@@ -1,7 +1,7 @@
 //! The Office service: the description of the caller, and its register book.
 
 use dancu_domain::book::{self, Index};
-use dancu_domain::policy::{Licence, officers};
+use dancu_domain::policy::{Permissions, officers};
 use dancu_domain::{level, requests};
 use dancu_messages::api;
 use dancu_proto::registry::{
@@ -14,7 +14,7 @@ use tonic::Status;
 use crate::service::call::Call;
 use crate::service::caller::Caller;
 use crate::service::lookup::Lookup;
-use crate::service::read::{LicensedView, valid_key};
+use crate::service::read::{AuthorizedView, valid_key};
 use crate::service::status;
 
 /// The default and the maximum number of entries on a page.
@@ -70,8 +70,8 @@ async fn list(call: &Lookup, mut asked: ListActsRequest) -> Result<ListActsRespo
     }
     asked.person = asked.person.map(|key| valid_key(Some(key), "person")).transpose()?;
     let view = call
-        .read(None, |licence: &Licence| {
-            licence.may(Operation::History, "").and_then(|()| licence.may_read_whole())
+        .read(None, |permissions: &Permissions| {
+            permissions.may(Operation::History, "").and_then(|()| permissions.may_read_whole())
         })
         .await?;
     view.require_level(level::VERSION_6)?;
@@ -81,7 +81,7 @@ async fn list(call: &Lookup, mut asked: ListActsRequest) -> Result<ListActsRespo
 
 /// A page is full unless it is the last, and ends at an entry that is on it, so it reveals no hidden entry.
 fn page(
-    view: &LicensedView,
+    view: &AuthorizedView,
     office: &str,
     asked: &ListActsRequest,
     limit: usize,

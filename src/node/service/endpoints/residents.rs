@@ -1,10 +1,10 @@
 //! The Residents service, which lists the people of a commune from the index of residents.
 //!
-//! The index only supplies candidates. Each is judged by its veiled record, so a protected person is in no list. A page is full
+//! The index only supplies candidates. Each is judged by its redacted record, so a protected person is in no list. A page is full
 //! unless it is the last, and ends at a person who is on it, so neither its length nor its position reveals who was left out.
 
 use dancu_domain::date::{day_in_viet_nam, surely_before};
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::units::{self, Unit};
 use dancu_domain::{access, level};
 use dancu_messages::api;
@@ -18,7 +18,7 @@ use prost::Message;
 use tonic::Status;
 
 use crate::service::lookup::Lookup;
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 use crate::service::status;
 
 /// The default and the maximum number of people on a page.
@@ -39,14 +39,15 @@ async fn list(call: &Lookup, asked: ListResidentsRequest) -> Result<ListResident
     };
     let limit = super::page_size(asked.limit, PAGE)?;
     let chosen = if asked.fields.is_empty() { None } else { Some(access::fields(&asked.fields)?) };
-    let view = call.read(None, |licence| authorize(licence, commune, kind, chosen.as_deref())).await?;
+    let view =
+        call.read(None, |permissions| authorize(permissions, commune, kind, chosen.as_deref())).await?;
     view.require_level(level::FACTS)?;
     if !view.has_resident_index()? {
         return Err(view.refusal(&reject(ErrorReason::ClusterState, "", api::RESIDENTS_INDEX_INCOMPLETE)));
     }
-    let fields = chosen.unwrap_or_else(|| view.licence().readable_fields().collect());
+    let fields = chosen.unwrap_or_else(|| view.permissions().readable_fields().collect());
     call.access_record.set_fields(&fields);
-    let (meta, agency) = (call.meta_of_read(&view, 0), view.licence().agency().cloned());
+    let (meta, agency) = (call.meta_of_read(&view, 0), view.permissions().agency().cloned());
     let listing = Listing { commune, kind, fields, limit, max_bytes: call.max_message_bytes() / 2 };
     let (residents, next_after_uid) = call.run_batch(move || listing.page(view, asked.after_uid)).await?;
     if residents.len() > 1 {
@@ -56,21 +57,21 @@ async fn list(call: &Lookup, asked: ListResidentsRequest) -> Result<ListResident
 }
 
 fn authorize(
-    licence: &Licence,
+    permissions: &Permissions,
     commune: &Unit,
     kind: ResidenceKind,
     fields: Option<&[PersonField]>,
 ) -> Result<(), Rejection> {
-    licence.may(Operation::ListResidents, "")?;
-    if !licence.covers_commune(commune) {
+    permissions.may(Operation::ListResidents, "")?;
+    if !permissions.covers_commune(commune) {
         return Err(reject(ErrorReason::OperationNotPermitted, "commune_code", api::RESIDENTS_OTHER_COMMUNE));
     }
-    if !licence.knows_uids() {
+    if !permissions.knows_uids() {
         // Pages are positioned by uid, which such an agency must not learn.
-        licence.may_read_whole()?;
+        permissions.may_read_whole()?;
     }
-    licence.may_read(&[field_of(kind), PersonField::PhysicalStatus], "")?;
-    licence.may_read(fields.unwrap_or_default(), "fields")
+    permissions.may_read(&[field_of(kind), PersonField::PhysicalStatus], "")?;
+    permissions.may_read(fields.unwrap_or_default(), "fields")
 }
 
 fn field_of(kind: ResidenceKind) -> PersonField {
@@ -92,7 +93,7 @@ struct Listing {
 
 impl Listing {
     /// The residents after a uid, and the uid after which the next page starts; 0 if there is none.
-    fn page(&self, view: LicensedView, mut after: u64) -> Result<(Vec<Resident>, u64), Status> {
+    fn page(&self, view: AuthorizedView, mut after: u64) -> Result<(Vec<Resident>, u64), Status> {
         let view = view.of_fields(self.fields.iter().copied().chain([field_of(self.kind)]).collect());
         let (mut residents, mut bytes, mut last) = (Vec::new(), 0, 0);
         let today = day_in_viet_nam(now_ms());
@@ -116,7 +117,7 @@ impl Listing {
         }
     }
 
-    fn resident(&self, view: &LicensedView, person: Person, today: &PartialDate) -> Option<Resident> {
+    fn resident(&self, view: &AuthorizedView, person: Person, today: &PartialDate) -> Option<Resident> {
         let standing = person.standing();
         let is_living = matches!(standing, Standing::Alive | Standing::Missing) && person.merged_into == 0;
         let candidates = |address: &Address| {
@@ -130,7 +131,7 @@ impl Listing {
         } else {
             person.permanent_residence.as_ref().and_then(candidates)
         };
-        let uncertain = fewest.filter(|_| is_living && view.licence().covers(&person))? > 1;
+        let uncertain = fewest.filter(|_| is_living && view.permissions().covers(&person))? > 1;
         let person = Some(view.shown(access::part(person, &self.fields), None));
         Some(Resident { person, standing: standing.into(), uncertain })
     }

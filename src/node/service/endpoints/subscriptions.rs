@@ -39,7 +39,7 @@ async fn subscribe(call: &Lookup, request: SubscribeRequest) -> Result<Subscribe
         return Err(status::invalid("feed", api::FEED_WITHOUT_SUBSCRIPTIONS));
     }
     let (context, now_ms) = (feed::context(&feed, request.context.as_ref()), now_ms());
-    Scope::new(feed, view.licence().clone(), now_ms)?;
+    Scope::new(feed, view.permissions().clone(), now_ms)?;
     let (mut results, mut subjects, mut valid) = (Vec::new(), Vec::new(), Vec::new());
     for (position, asked) in request.subscriptions.into_iter().enumerate() {
         match subscriptions::check(&asked, now_ms) {
@@ -52,9 +52,9 @@ async fn subscribe(call: &Lookup, request: SubscribeRequest) -> Result<Subscribe
             Err(why) => results.push(SubscriptionResult { rejected: Some(why), ..Default::default() }),
         }
     }
-    call.charge_quota(view.licence().agency(), subjects.len() as u64).await?;
+    call.charge_quota(view.permissions().agency(), subjects.len() as u64).await?;
     let (mut meta, mut changes, mut positions) = (call.meta_of_read(&view, 0), Vec::new(), Vec::new());
-    let may_verify_names = view.licence().may_verify(&[Attribute::FullName], "subject.card_qr");
+    let may_verify_names = view.permissions().may_verify(&[Attribute::FullName], "subject.card_qr");
     for ((position, is_card, reference, until_ms), (person_uid, verification)) in
         valid.into_iter().zip(verify_all(call, view, subjects).await?)
     {
@@ -101,8 +101,10 @@ async fn unsubscribe(call: &Call, request: UnsubscribeRequest) -> Result<Unsubsc
         subscriptions::check_reference(reference, &format!("references[{position}]"))?;
     }
     let view = call.policies().await?;
-    let feed =
-        view.policies().feed(&request.feed).filter(|it| !call.needs_licence() || it.agency_id == agency_id);
+    let feed = view
+        .policies()
+        .feed(&request.feed)
+        .filter(|it| !call.needs_permissions() || it.agency_id == agency_id);
     let feed = feed.ok_or_else(|| reject(ErrorReason::FeedUnknown, "feed", api::FEED_LOOKUP_NOT_FOUND))?;
     let end = |reference| SubscriptionChange { reference, ..SubscriptionChange::default() };
     let changes = request.references.into_iter().map(end).collect();

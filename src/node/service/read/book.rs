@@ -8,14 +8,14 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{CivilAct, WriteKind};
 use tonic::Status;
 
-use super::LicensedView;
+use super::AuthorizedView;
 use crate::raft::Resolved;
 
-impl LicensedView {
+impl AuthorizedView {
     /// The first `limit` stored entries of some indexes after a position, each with its position. Blocks.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn stored_acts(
         &self,
         indexes: &[Index<'_>],
@@ -29,10 +29,10 @@ impl LicensedView {
         Ok(acts.into_iter().take(limit).collect())
     }
 
-    /// A stored entry as the caller gets it. Call [`LicensedView::record_shown_person`] for each person in the response. Blocks.
+    /// A stored entry as the caller gets it. Call [`AuthorizedView::record_shown_person`] for each person in the response. Blocks.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn act(&self, mut act: CivilAct) -> Result<CivilAct, Status> {
         for uid in std::mem::take(&mut act.person_uids) {
             let resolved =
@@ -50,7 +50,7 @@ impl LicensedView {
             act.annulled |= act.kind() == WriteKind::Birth && person.uid != uid;
             if (state.is_some() || !book::has_fact(act.kind()))
                 && self.check_access(&person, "")?.is_ok()
-                && !self.veil(person.uid)?.is_drawn()
+                && !self.redaction(person.uid)?.is_active()
             {
                 act.on = if act.kind() == WriteKind::Birth {
                     person.birth_date

@@ -13,17 +13,17 @@ use dancu_proto::registry::{ChangeRequest, ErrorReason, KeyResolution, Person, P
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
 
-use super::LicensedView;
+use super::AuthorizedView;
 use crate::raft::Resolved;
 
-/// A change request that exists for the caller. Only [`LicensedView::disclose_request`] prepares it for a response.
+/// A change request that exists for the caller. Only [`AuthorizedView::disclose_request`] prepares it for a response.
 pub(in crate::service) struct FoundRequest {
     pub request: ChangeRequest,
     pub role: Role,
     people: Vec<u64>,
 }
 
-impl LicensedView {
+impl AuthorizedView {
     /// Checks that the cluster has reached a version.
     ///
     /// # Errors
@@ -40,16 +40,16 @@ impl LicensedView {
     /// Whether every record is in the index of residents.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn has_resident_index(&self) -> Result<bool, Status> {
         self.state.has_resident_index().map_err(|error| self.failed(&error))
     }
 
-    /// The veiled records of the next `limit` people in a commune's index, and the uid after which to continue. Call
-    /// [`LicensedView::record_shown_person`] for each person in the response. Blocks.
+    /// The redacted records of the next `limit` people in a commune's index, and the uid after which to continue. Call
+    /// [`AuthorizedView::record_shown_person`] for each person in the response. Blocks.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn candidates(
         &self,
         commune: &'static Unit,
@@ -63,7 +63,7 @@ impl LicensedView {
     /// The fields of a person that are under review.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn under_review(&self, uid: u64) -> Result<Fields, Status> {
         self.state.under_review(uid).map_err(|error| self.failed(&error))
     }
@@ -71,7 +71,7 @@ impl LicensedView {
     /// Adds to a resolution the fields under review among those that a read returns.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn marked(
         &self,
         resolution: KeyResolution,
@@ -89,7 +89,7 @@ impl LicensedView {
     /// See [`StateView::queued`](crate::raft::StateView::queued).
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn queued(&self, queues: &[String], after: &str, limit: usize) -> Result<Vec<String>, Status> {
         self.state.queued(queues, after, limit).map_err(|error| self.failed(&error))
     }
@@ -97,7 +97,7 @@ impl LicensedView {
     /// The IDs of the open change requests about a person, in ascending order.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn requests_about(&self, uid: u64) -> Result<Vec<String>, Status> {
         let row = self.state.row(&RequestsOfKey(uid)).map_err(|error| self.failed(&error))?;
         let mut ids: Vec<_> =
@@ -109,15 +109,15 @@ impl LicensedView {
     /// A change request, if it exists for a caller from this agency.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn change_request(&self, id: &str, agency: &str) -> Result<Option<FoundRequest>, Status> {
         let row = self.state.change_request(id).map_err(|error| self.failed(&error))?.unwrap_or_default();
         let Some(mut request) = row.request else { return Ok(None) };
         let reach = row.people.iter().map(|uid| self.reach(*uid, &request)).collect::<Result<Vec<_>, _>>()?;
-        let role = requests::role(&self.licence, agency, &request, Reach::of_all(reach));
+        let role = requests::role(&self.permissions, agency, &request, Reach::of_all(reach));
         if role == Some(Role::Submitter) && !request.fields.is_empty() {
-            let veil = self.veil(request.person_uid)?;
-            request = requests::veiled(request, veil);
+            let redaction = self.redaction(request.person_uid)?;
+            request = requests::redacted(request, redaction);
         }
         Ok(role.map(|role| FoundRequest { request, role, people: row.people }))
     }
@@ -128,10 +128,14 @@ impl LicensedView {
                 Resolved::Found { row, .. } => row.person,
                 Resolved::NotFound | Resolved::Ambiguous => None,
             };
-        let (is_veiled, today) = (self.veil(uid)?.is_drawn(), day_in_viet_nam(now_ms()));
+        let (is_veiled, today) = (self.redaction(uid)?.is_active(), day_in_viet_nam(now_ms()));
         let unseen = Reach { is_veiled, ..Reach::default() };
         Ok(person.map_or(unseen, |person| {
-            Reach::of(&person, is_veiled, &self.licence, &today).for_request(request, &person, &self.licence)
+            Reach::of(&person, is_veiled, &self.permissions, &today).for_request(
+                request,
+                &person,
+                &self.permissions,
+            )
         }))
     }
 
@@ -144,6 +148,6 @@ impl LicensedView {
         if role == Role::Reviewer {
             people.into_iter().for_each(|uid| self.record_shown_person(uid));
         }
-        requests::shown(request, role, &self.licence, agency)
+        requests::shown(request, role, &self.permissions, agency)
     }
 }

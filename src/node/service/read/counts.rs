@@ -4,33 +4,33 @@ use std::sync::Arc;
 
 use dancu_proto::store::PersonRow;
 
-use super::LicensedView;
+use super::AuthorizedView;
 use crate::raft::{AsOf, ChangeScan, ReadError, ScanLimit};
 
 /// The most versions of one record that a count reads. It bounds memory, and is far more than a life produces.
 const MAX_VERSIONS: usize = 10_000;
 
-impl LicensedView {
+impl AuthorizedView {
     /// The view for counts. Exact counts of single revisions would reveal a protected person's province, so they place the person
     /// nowhere unless the caller sees through protections. Rounded and suppressed counts include everybody, because a cell that
     /// changed with a protection would reveal more than one that stays the same.
     pub fn for_counts(self, is_exact: bool) -> Self {
-        let is_veiled = is_exact && !self.licence.sees_protected();
+        let is_veiled = is_exact && !self.permissions.sees_protected();
         let (state, now) = (self.state.for_counts(is_veiled), self.now.map(|now| now.for_counts(is_veiled)));
         Self { state, now, ..self }
     }
 
     /// Whether counts in this view leave out the whereabouts of protected people.
-    pub fn veils_counts(&self) -> bool {
-        self.state.veils_counts()
+    pub fn redacts_counts(&self) -> bool {
+        self.state.redacts_counts()
     }
 
     /// The revision, after `after`, up to which no protection has changed; `None` if one has.
     ///
     /// # Errors
     /// See [`ReadError`].
-    pub fn same_veils_until(&self, after: u64, limit: ScanLimit) -> Result<Option<u64>, ReadError> {
-        self.state.same_veils_until(after, limit)
+    pub fn same_redactions_until(&self, after: u64, limit: ScanLimit) -> Result<Option<u64>, ReadError> {
+        self.state.same_redactions_until(after, limit)
     }
 
     /// The current revision, which may be later than the one that this view reads at.

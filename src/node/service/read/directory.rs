@@ -6,13 +6,13 @@ use dancu_domain::{matching, text};
 use dancu_proto::registry::{Person, PersonKey, Rejection};
 use tonic::Status;
 
-use super::LicensedView;
+use super::AuthorizedView;
 use crate::raft::Resolved;
 
 /// The maximum number of namesakes that are compared with a new person, as when the write is decided.
 const NAMESAKES: usize = 100;
 
-impl Directory for LicensedView {
+impl Directory for AuthorizedView {
     type Error = Status;
 
     fn find(
@@ -36,13 +36,13 @@ impl Directory for LicensedView {
         let Some(name) = &person.birth_name else { return Ok(Vec::new()) };
         let folded = text::folded(&matching::full_name(name));
         let (rows, _) = self.named(&folded, person.birth_date, None, None, NAMESAKES)?;
-        let is_near = |held: &Person| self.licence.covers(held) && may_be_one(held, person);
+        let is_near = |held: &Person| self.permissions.covers(held) && may_be_one(held, person);
         let people = rows.into_iter().filter_map(|row| row.person);
         Ok(people.filter(is_near).map(|held| held.uid).collect())
     }
 }
 
-impl LicensedView {
+impl AuthorizedView {
     /// Looks up a person by key, even outside the agency's provinces.
     fn anybody(&self, key: &PersonKey) -> Result<Option<Person>, Status> {
         Ok(match self.resolve(key, "")? {

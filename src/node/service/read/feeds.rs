@@ -1,4 +1,4 @@
-//! Reads for feeds. These do not add people to the audit record; [`LicensedView::record_shown_person`] does.
+//! Reads for feeds. These do not add people to the audit record; [`AuthorizedView::record_shown_person`] does.
 
 use dancu_domain::feed::Sight;
 use dancu_domain::feed::roster::{self, MemberKey, Slot, SubscribersKey};
@@ -9,11 +9,11 @@ use dancu_proto::registry::{ConsentRecord, DisclosedSubscription};
 use dancu_proto::store::PersonRow;
 use dancu_proto::store::policy_row::Row;
 
-use super::{Changes, LicensedView};
+use super::{AuthorizedView, Changes};
 use crate::raft::{AsOf, PlaceFilter, ReadError, ScanLimit};
 
 /// Each method can fail with a [`ReadError`], and is described in `StateView` unless it is here.
-impl LicensedView {
+impl AuthorizedView {
     pub fn changes_after(&self, revision: u64, limit: ScanLimit) -> Result<Changes, ReadError> {
         self.state.changes_after(revision, limit)
     }
@@ -96,7 +96,7 @@ impl LicensedView {
     }
 }
 
-impl Sight for LicensedView {
+impl Sight for AuthorizedView {
     type Error = ReadError;
 
     fn person(&self, uid: u64) -> Result<Option<PersonRow>, ReadError> {
@@ -108,7 +108,7 @@ impl Sight for LicensedView {
     }
 }
 
-impl Subscribed for LicensedView {
+impl Subscribed for AuthorizedView {
     type Error = ReadError;
 
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<Row>, ReadError> {

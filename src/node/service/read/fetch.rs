@@ -12,7 +12,7 @@ use dancu_proto::registry::{PersonKey, Rejection};
 use dancu_runtime::reads;
 use tonic::Status;
 
-use super::{LicensedView, ResolvedPerson};
+use super::{AuthorizedView, ResolvedPerson};
 use crate::raft::{ReadError, Resolved};
 use crate::service::lookup::Lookup;
 use crate::service::status;
@@ -21,10 +21,10 @@ use crate::service::status;
 const KEYS_AT_ONCE: usize = reads::THREADS / 2;
 
 /// The result of fetching a key, or the reason why the key is not looked up. It can be used only through
-/// [`LicensedView::admit_fetched`].
+/// [`AuthorizedView::admit_fetched`].
 pub struct Fetched(Result<Result<Resolved, ReadError>, Rejection>);
 
-impl LicensedView {
+impl AuthorizedView {
     /// Replaces a token with its uid. An unknown token is rejected with `PERSON_NOT_FOUND`.
     pub(super) fn without_token<'k>(
         &self,
@@ -32,7 +32,7 @@ impl LicensedView {
         field: &str,
     ) -> Result<Cow<'k, PersonKey>, Rejection> {
         let Some(Key::Token(token)) = &key.key else { return Ok(Cow::Borrowed(key)) };
-        Ok(Cow::Owned(Key::PersonUid(self.state.policies().uid_of(token, &self.licence, field)?).into()))
+        Ok(Cow::Owned(Key::PersonUid(self.state.policies().uid_of(token, &self.permissions, field)?).into()))
     }
 
     /// The key to resolve in the tables, if the caller may name a person by this key.
@@ -41,7 +41,7 @@ impl LicensedView {
         key: &'k PersonKey,
         field: &str,
     ) -> Result<Cow<'k, PersonKey>, Rejection> {
-        self.licence.may_name(key, field)?;
+        self.permissions.may_name(key, field)?;
         self.without_token(key, field)
     }
 
@@ -67,10 +67,10 @@ impl LicensedView {
         std::iter::from_fn(fetch_some).flatten()
     }
 
-    /// Completes the lookup of a key from [`LicensedView::fetch_all`]. The result is that of [`LicensedView::person`].
+    /// Completes the lookup of a key from [`AuthorizedView::fetch_all`]. The result is that of [`AuthorizedView::person`].
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn admit_fetched(
         &self,
         key: Option<&PersonKey>,
@@ -86,13 +86,13 @@ impl LicensedView {
 }
 
 impl Lookup {
-    /// Like [`LicensedView::person`], but waits for the disk on the read pool.
+    /// Like [`AuthorizedView::person`], but waits for the disk on the read pool.
     ///
     /// # Errors
-    /// `DEADLINE`. See also [`LicensedView::failed`].
+    /// `DEADLINE`. See also [`AuthorizedView::failed`].
     pub async fn person(
         &self,
-        view: &LicensedView,
+        view: &AuthorizedView,
         key: &PersonKey,
         field: &str,
     ) -> Result<Result<ResolvedPerson, Rejection>, Status> {
@@ -109,13 +109,13 @@ impl Lookup {
         view.admit(key, resolved, field)
     }
 
-    /// Like [`LicensedView::single_person`], but waits for the disk on the read pool.
+    /// Like [`AuthorizedView::single_person`], but waits for the disk on the read pool.
     ///
     /// # Errors
-    /// `DEADLINE`, and those of [`LicensedView::single_person`].
+    /// `DEADLINE`, and those of [`AuthorizedView::single_person`].
     pub async fn single_person(
         &self,
-        view: &LicensedView,
+        view: &AuthorizedView,
         key: &PersonKey,
         field: &str,
     ) -> Result<ResolvedPerson, Status> {

@@ -22,12 +22,12 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{Consistency, ErrorReason, Person, Rejection};
 use tonic::Status;
 
-use super::{LicensedView, Records};
+use super::{AuthorizedView, Records};
 
-impl LicensedView {
+impl AuthorizedView {
     /// Whether the caller may see values that have been replaced.
     pub fn shows_history(&self) -> bool {
-        self.licence.reads_history() || defect::has(Defect::HistoryForAll)
+        self.permissions.reads_history() || defect::has(Defect::HistoryForAll)
     }
 
     /// The current rows.
@@ -35,12 +35,12 @@ impl LicensedView {
         self.now.as_ref().unwrap_or(&self.state)
     }
 
-    /// The rows in which people are looked up. Check each result with [`LicensedView::may_see_version`].
+    /// The rows in which people are looked up. Check each result with [`AuthorizedView::may_see_version`].
     pub(super) fn records(&self) -> &Records {
         if self.shows_history() { &self.state } else { self.current() }
     }
 
-    /// Checks that a record from [`LicensedView::records`] is also the version at this view's revision.
+    /// Checks that a record from [`AuthorizedView::records`] is also the version at this view's revision.
     pub(super) fn may_see_version(&self, person: &Person, field: &str) -> Result<(), Rejection> {
         if person.record_revision <= self.revision() {
             return Ok(());

@@ -1,6 +1,6 @@
 //! Enforces protections for reads. See [`dancu_domain::protection`].
 //!
-//! [`Records`] keeps the state private, and veils every row that it returns. No other code in the service can reach a stored
+//! [`Records`] keeps the state private, and redacts every row that it returns. No other code in the service can reach a stored
 //! record, so a new method cannot forget a protection.
 //!
 //! A current record carries its own protections, so reading it takes no other row. An earlier version takes the current record too,
@@ -18,8 +18,8 @@ use dancu_domain::command::{Alias, leads_to};
 use dancu_domain::date::day_in_viet_nam;
 use dancu_domain::facts::{self, Visible};
 use dancu_domain::fields::Fields;
-use dancu_domain::policy::{Licence, Policies};
-use dancu_domain::protection::Veil;
+use dancu_domain::policy::{Permissions, Policies};
+use dancu_domain::protection::Redaction;
 use dancu_domain::units::Unit;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
@@ -47,12 +47,12 @@ pub(super) struct Records {
 /// What the caller gets of a protected person.
 #[derive(Clone)]
 enum Sight {
-    /// What the veil leaves.
-    Veiled,
+    /// What the redaction leaves.
+    Redacted,
     /// Everything. The set collects the people for whom that makes a difference, for the audit record.
     Through(Arc<Mutex<BTreeSet<u64>>>),
     /// Input for statistics, without the whereabouts.
-    CountedVeiled,
+    CountedRedacted,
     /// Input for statistics that are rounded, or whose caller sees through protections.
     CountedWhole,
 }
@@ -60,7 +60,7 @@ enum Sight {
 /// What protections hide of one version.
 #[derive(Default, PartialEq)]
 struct Hidden {
-    veil: Veil,
+    redaction: Redaction,
     /// The former relatives whose past is sealed.
     links: Vec<u64>,
     /// The personal ids by which the version states some of them.
@@ -69,20 +69,21 @@ struct Hidden {
 
 impl Records {
     /// The newest state, for a caller with these permissions.
-    pub fn new(state: StateView, licence: &Licence) -> Self {
-        let sight = if licence.sees_protected() { Sight::Through(Arc::default()) } else { Sight::Veiled };
+    pub fn new(state: StateView, permissions: &Permissions) -> Self {
+        let sight =
+            if permissions.sees_protected() { Sight::Through(Arc::default()) } else { Sight::Redacted };
         Self { state, newest: None, sight, today: day_in_viet_nam(now_ms()) }
     }
 
     /// The same state for statistics. Their results are cached, so they ignore the expiry of protections.
     pub fn for_counts(self, is_veiled: bool) -> Self {
-        let sight = if is_veiled { Sight::CountedVeiled } else { Sight::CountedWhole };
+        let sight = if is_veiled { Sight::CountedRedacted } else { Sight::CountedWhole };
         Self { sight, today: PartialDate::default(), ..self }
     }
 
     /// Whether these records are for statistics, and hide the whereabouts of protected people.
-    pub fn veils_counts(&self) -> bool {
-        matches!(self.sight, Sight::CountedVeiled)
+    pub fn redacts_counts(&self) -> bool {
+        matches!(self.sight, Sight::CountedRedacted)
     }
 
     /// Whether a version of this person has been read that other callers would not have got.
@@ -127,25 +128,25 @@ impl Records {
         Ok(newest.person(uid)?.and_then(|row| row.person).unwrap_or_default())
     }
 
-    /// The veil over a person, whether or not the caller sees through it.
-    pub fn veil(&self, uid: u64) -> Result<Veil, ReadError> {
-        self.veil_of(&self.current_record(uid)?)
+    /// The redaction of a person, whether or not the caller sees through it.
+    pub fn redaction(&self, uid: u64) -> Result<Redaction, ReadError> {
+        self.redaction_of(&self.current_record(uid)?)
     }
 
-    fn veil_of(&self, current: &Person) -> Result<Veil, ReadError> {
+    fn redaction_of(&self, current: &Person) -> Result<Redaction, ReadError> {
         match current.merged_into {
-            0 => Ok(Veil::of(current, &self.today)),
-            survivor => self.veil(survivor),
+            0 => Ok(Redaction::of(current, &self.today)),
+            survivor => self.redaction(survivor),
         }
     }
 
     fn hidden(&self, version: &Person, current: &Person) -> Result<Hidden, ReadError> {
-        let mut hidden = Hidden { veil: self.veil_of(current)?, ..Hidden::default() };
-        if version.record_revision == current.record_revision || self.veils_counts() {
+        let mut hidden = Hidden { redaction: self.redaction_of(current)?, ..Hidden::default() };
+        if version.record_revision == current.record_revision || self.redacts_counts() {
             return Ok(hidden);
         }
         if defect::has(Defect::UnveiledPast) {
-            return Ok(Hidden { veil: self.veil_of(version)?, ..hidden });
+            return Ok(Hidden { redaction: self.redaction_of(version)?, ..hidden });
         }
         for relation in &version.relations {
             let number = &relation.personal_id;
@@ -154,7 +155,7 @@ impl Records {
             }
             if let Some(relative) = self.relative(relation)?
                 && current.relations.iter().all(|kept| kept.person_uid != relative)
-                && self.veil(relative)?.seals(version.record_revision)
+                && self.redaction(relative)?.seals(version.record_revision)
             {
                 hidden.links.push(relative);
                 hidden.stated.extend((!number.is_empty()).then(|| number.clone()));
@@ -178,11 +179,11 @@ impl Records {
     /// Removes what is hidden from a version, or notes that the caller sees it.
     fn without(&self, hidden: &Hidden, mut row: PersonRow) -> Option<PersonRow> {
         match &self.sight {
-            Sight::Veiled => {
+            Sight::Redacted => {
                 row.person.as_mut()?.relations.retain(|it| {
                     !hidden.links.contains(&it.person_uid) && !hidden.stated.contains(&it.personal_id)
                 });
-                hidden.veil.over(row)
+                hidden.redaction.over(row)
             }
             Sight::Through(people) => {
                 if *hidden != Hidden::default() {
@@ -190,7 +191,7 @@ impl Records {
                 }
                 Some(row)
             }
-            Sight::CountedVeiled => Some(hidden.veil.over_counted(row)),
+            Sight::CountedRedacted => Some(hidden.redaction.over_counted(row)),
             Sight::CountedWhole => Some(row),
         }
     }
@@ -329,8 +330,8 @@ impl Records {
         for row in stored {
             let Some(version) = &row.person else { continue };
             let hidden = self.hidden(version, &current)?;
-            if matches!(self.sight, Sight::Veiled)
-                && hidden.veil.seals(version.record_revision.saturating_sub(1))
+            if matches!(self.sight, Sight::Redacted)
+                && hidden.redaction.seals(version.record_revision.saturating_sub(1))
             {
                 more = false;
             }
@@ -342,14 +343,18 @@ impl Records {
 
     /// The facts of a version as the caller gets them, including the opening facts. Statistics count only the stored ones.
     fn facts(&self, row: &PersonRow, hidden: &Hidden) -> Result<Vec<Fact>, ReadError> {
-        if self.veils_counts() {
-            return Ok(hidden.veil.over_counted(row.clone()).facts);
+        if self.redacts_counts() {
+            return Ok(hidden.redaction.over_counted(row.clone()).facts);
         }
         let all = facts::of_row(row);
         let is_hidden_link = |uid| hidden.links.contains(&uid);
-        let mut visible =
-            Visible::of((&all, row.written_at_ms), hidden.veil, |uid, _| self.veil(uid), is_hidden_link)?
-                .facts;
+        let mut visible = Visible::of(
+            (&all, row.written_at_ms),
+            hidden.redaction,
+            |uid, _| self.redaction(uid),
+            is_hidden_link,
+        )?
+        .facts;
         visible
             .retain(|fact| !fact.relative.as_ref().is_some_and(|it| hidden.stated.contains(&it.personal_id)));
         let Sight::Through(people) = &self.sight else { return Ok(visible) };

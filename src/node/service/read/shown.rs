@@ -7,7 +7,7 @@ use dancu_proto::registry::{Fact, PartialDate, Person, ReadOptions, UnitEdition}
 use dancu_proto::store::PersonRow;
 use tonic::Status;
 
-use super::LicensedView;
+use super::AuthorizedView;
 
 /// Converts a person's addresses to the edition of units in the options. The registry is not changed.
 pub(in crate::service) fn shown(mut person: Person, options: Option<&ReadOptions>) -> Person {
@@ -15,10 +15,10 @@ pub(in crate::service) fn shown(mut person: Person, options: Option<&ReadOptions
     person
 }
 
-impl LicensedView {
+impl AuthorizedView {
     /// The record as the caller may see it.
     pub fn shown(&self, person: Person, options: Option<&ReadOptions>) -> Person {
-        shown(self.licence.visible(person), options)
+        shown(self.permissions.visible(person), options)
     }
 
     /// See [`StateView::keeps_versions_before`](crate::raft::StateView::keeps_versions_before).
@@ -29,7 +29,7 @@ impl LicensedView {
     /// The facts and the birth date of a person whom this view has returned.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn facts(&self, uid: u64, today: &PartialDate) -> Result<(Vec<Fact>, Option<PartialDate>), Status> {
         let read = self.state.clone().of_fields(Fields::ALL).history(uid, 0, 1, usize::MAX);
         let row = read.map_err(|error| self.failed(&error))?.0.pop().unwrap_or_default();
@@ -40,7 +40,7 @@ impl LicensedView {
     /// The versions of a record: see [`StateView::history`](crate::raft::StateView::history).
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub fn history(
         &self,
         uid: u64,
@@ -52,7 +52,7 @@ impl LicensedView {
         let (mut rows, more) = read.map_err(|error| self.failed(&error))?;
         self.record_shown_person(uid);
         for row in &mut rows {
-            row.person = row.person.take().map(|person| self.licence.visible(person));
+            row.person = row.person.take().map(|person| self.permissions.visible(person));
         }
         Ok((rows, more))
     }

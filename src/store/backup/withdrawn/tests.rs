@@ -272,7 +272,7 @@ fn restored(before: Vec<Op>, after: Vec<Op>) -> (Withdrawn, Vec<TokenKeyRow>) {
 
 #[test]
 fn people_who_were_protected_later_are_protected_again_or_reported() {
-    use dancu_domain::protection::Veil;
+    use dancu_domain::protection::Redaction;
     use dancu_proto::registry::{MergePersons, Protection, ProtectionKind, SetProtection};
     const NOW_MS: u64 = 1_790_000_000_000;
     let write = |kind| Op::Write(Write { write: Some(kind) });
@@ -322,12 +322,12 @@ fn people_who_were_protected_later_are_protected_again_or_reported() {
     assert_eq!((withdrawn.protected_again, withdrawn.lost_protections), (vec![1, 2, 3], vec![5, 6]));
     let sealed = earlier.view().person(2).unwrap().unwrap().person.unwrap();
     assert_eq!(sealed.protections[0].restored_into_revision, sealed.record_revision);
-    let veils = [1, 2, 3, 4].map(|uid| {
-        Veil::of(&earlier.view().person(uid).unwrap().unwrap().person.unwrap(), &day_in_viet_nam(NOW_MS))
+    let redactions = [1, 2, 3, 4].map(|uid| {
+        Redaction::of(&earlier.view().person(uid).unwrap().unwrap().person.unwrap(), &day_in_viet_nam(NOW_MS))
     });
-    assert_eq!(veils.map(Veil::hides_whereabouts), [true, false, true, false]);
+    assert_eq!(redactions.map(Redaction::hides_whereabouts), [true, false, true, false]);
     assert_eq!(
-        ([1, 2].map(|revision| veils[1].seals(revision)), earlier.applied().revision),
+        ([1, 2].map(|revision| redactions[1].seals(revision)), earlier.applied().revision),
         ([true, false], 4)
     );
 }

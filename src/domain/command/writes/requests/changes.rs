@@ -12,7 +12,7 @@ use super::follow::move_of;
 use super::{Desk, people_of};
 use crate::command::events::stay;
 use crate::command::transaction::context::Applied;
-use crate::command::transaction::veiled::Veiled;
+use crate::command::transaction::redacted::Redacted;
 use crate::command::view::{Effect, Step, Stop, View, revision_of, uid_of};
 use crate::{access, date, facts, requests};
 
@@ -46,7 +46,7 @@ impl<V: View> Desk<'_, '_, V> {
 
     /// The reported fields that differ from what they were when the report was made, as far as the history shows.
     pub(super) fn changed_since_report(&self, filed: &Filed) -> Step<V, Vec<PersonField>> {
-        let view = Veiled::new(self.at.view, self.at.origin.licence, self.at.counters);
+        let view = Redacted::new(self.at.view, self.at.origin.permissions, self.at.counters);
         let differs = differences(&view, filed.request.person_uid, filed.row.submitted_at_revision)?;
         let row = self.at.view.person(filed.request.person_uid).map_err(Stop::View)?.unwrap_or_default();
         let past = self.past_changes(&row, filed.row.submitted_at_revision + 1);

@@ -19,7 +19,7 @@ use crate::command::view::{Effect, Step, View, uid_of};
 use crate::date::day_in_viet_nam;
 use crate::facts::stays;
 use crate::level::has_current_rules;
-use crate::protection::Veil;
+use crate::protection::Redaction;
 use crate::units;
 
 /// Adds the effects on requests to those of a write. `view` is the stored state before the write.
@@ -29,7 +29,7 @@ pub(in crate::command) fn follow<V: View>(
     write: &Write,
     applied: &mut Applied,
 ) -> Step<V> {
-    let change = move_of(write).filter(|_| stamp.origin.licence.is_of_provinces());
+    let change = move_of(write).filter(|_| stamp.origin.permissions.is_of_provinces());
     if !has_current_rules(stamp.counters.level)
         || (change.is_none()
             && relocated(&applied.effects).next().is_none()
@@ -105,15 +105,15 @@ pub(super) fn move_of(write: &Write) -> Option<(&Event, &Move)> {
 
 /// The kind of request that a local writer's move needs, if any. `before` is the mover's stored record.
 fn referral(stamp: &WriteContext<'_>, change: &Move, before: &Person) -> Option<Kind> {
-    let licence = stamp.origin.licence;
+    let permissions = stamp.origin.permissions;
     let today = day_in_viet_nam(stamp.counters.time_ms);
-    let veil = Veil::of(before, &today);
-    if veil.hides_whereabouts() && !licence.sees_protected() {
+    let redaction = Redaction::of(before, &today);
+    if redaction.hides_whereabouts() && !permissions.sees_protected() {
         return Some(Kind::ProtectedMove);
     }
     // Agencies that are limited to provinces predate requests, and nobody may be reviewing theirs.
     let is_unconfirmed =
-        change.kind() != ResidenceKind::Permanent && needs_confirmation(licence, before, change, &today);
+        change.kind() != ResidenceKind::Permanent && needs_confirmation(permissions, before, change, &today);
     (is_unconfirmed && stamp.request != Some(Kind::Stay)).then_some(Kind::Stay)
 }
 

@@ -34,11 +34,11 @@ use super::{set, write};
 use crate::command::rules::parties;
 use crate::command::transaction::context::{Applied, CommandContext, Origin, WriteContext};
 use crate::command::transaction::drafts::Drafts;
-use crate::command::transaction::veiled::Veiled;
+use crate::command::transaction::redacted::Redacted;
 use crate::command::view::{Counters, Decision, Step, Stop, View, decision};
 use crate::date::{day_in_viet_nam, end_in_viet_nam};
 use crate::policy::refusal::named;
-use crate::protection::Veil;
+use crate::protection::Redaction;
 use crate::requests::{Reach, Role, is_open, submitter};
 use crate::{requests, validate};
 
@@ -199,7 +199,7 @@ fn run<V: View>(
     }
     desk.trail.about_request(&filed.request.id);
     let request =
-        requests::shown(desk.files.save(filed)?, role, at.origin.licence, &at.origin.context.agency_id);
+        requests::shown(desk.files.save(filed)?, role, at.origin.permissions, &at.origin.context.agency_id);
     let response = ChangeRequestResponse { meta: None, request: Some(request), written };
     Ok(decision(desk.files.effects, Reply::ChangeRequest(response.into()), counters))
 }
@@ -213,10 +213,10 @@ impl<V: View> Desk<'_, '_, V> {
             filed = self.actor.open(&self.files, Kind::Proposal, people_of(at.view, &stamp, write)?)?;
             self.actor.propose(&mut filed, write.clone(), "");
         } else {
-            let licence = at.origin.licence;
-            licence.may(Operation::Report, "")?;
-            asked.key.iter().try_for_each(|key| licence.may_name(key, "key"))?;
-            let view = Veiled::new(at.view, licence, at.counters);
+            let permissions = at.origin.permissions;
+            permissions.may(Operation::Report, "")?;
+            asked.key.iter().try_for_each(|key| permissions.may_name(key, "key"))?;
+            let view = Redacted::new(at.view, permissions, at.counters);
             let uid = Drafts::new(&view, &stamp).find(asked.key.as_ref(), "key", "key")?;
             filed = self.actor.open(&self.files, Kind::Report, vec![uid])?;
             filed.request.fields.clone_from(&asked.fields);
@@ -231,7 +231,7 @@ impl<V: View> Desk<'_, '_, V> {
 
     fn check_limits(&self, uid: u64) -> Step<V> {
         let agency = self.actor.context.agency_id.as_str();
-        let limit = self.at.origin.licence.agency().map(|it| it.open_requests).filter(|limit| *limit > 0);
+        let limit = self.at.origin.permissions.agency().map(|it| it.open_requests).filter(|limit| *limit > 0);
         let max = limit.unwrap_or(DEFAULT_OPEN);
         let own = self.files.about(uid)?.into_iter().filter(|it| submitter(&it.request) == Some(agency));
         let detail: Message = if own.count() >= OPEN_PER_PERSON {
@@ -246,7 +246,7 @@ impl<V: View> Desk<'_, '_, V> {
 
     /// Checks that the caller could make a write now, if it needed no approval.
     fn check_proposal(&self, write: &Write) -> Taken<V, ()> {
-        self.at.origin.licence.may_do(write, "")?;
+        self.at.origin.permissions.may_do(write, "")?;
         self.check_officer()?;
         self.evaluate(write, self.actor.context, None)?.map(drop).map_err(Refused::Write)
     }
@@ -286,9 +286,9 @@ impl<V: View> Desk<'_, '_, V> {
                 action == Action::Approve || (action == Action::Reject && state == State::AwaitingApproval);
             self.at
                 .origin
-                .licence
+                .permissions
                 .may(if is_about_write { Operation::Approve } else { Operation::Review }, "action")?;
-            requests::may_review(self.at.origin.licence)?;
+            requests::may_review(self.at.origin.permissions)?;
             if role != Role::Reviewer {
                 return Err(reject(
                     ErrorReason::OperationNotPermitted,
@@ -344,8 +344,8 @@ impl<V: View> Desk<'_, '_, V> {
             self.actor.settle(&mut filed, Action::Correct, &asked.note, corrected);
             return Ok((filed, None));
         };
-        let (licence, uid) = (self.at.origin.licence, filed.request.person_uid);
-        licence.may_do(write, "")?;
+        let (permissions, uid) = (self.at.origin.permissions, filed.request.person_uid);
+        permissions.may_do(write, "")?;
         let people = people_of(self.at.view, &self.at.write_context(0), write)?;
         if !people.contains(&uid) {
             return Err(reject(ErrorReason::FieldInvalid, "write", api::CHANGE_REQUEST_OTHER_PERSON).into());
@@ -388,7 +388,7 @@ impl<V: View> Desk<'_, '_, V> {
             .into());
         }
         let write = filed.request.write.clone().unwrap_or_default();
-        self.at.origin.licence.may_do(&write, "")?;
+        self.at.origin.permissions.may_do(&write, "")?;
         let proposal = Proposal {
             change_request_id: filed.request.id.clone(),
             agency_id: proposer.agency_id.clone(),
@@ -431,24 +431,24 @@ impl<V: View> Desk<'_, '_, V> {
 
     /// A stored record as the caller sees it, and its reach.
     fn seen(&self, mut person: Person) -> (Person, Reach) {
-        let licence = self.at.origin.licence;
+        let permissions = self.at.origin.permissions;
         let today = day_in_viet_nam(self.at.counters.time_ms);
-        let veil = (!licence.sees_protected()).then(|| Veil::of(&person, &today));
-        veil.iter().for_each(|veil| veil.hide_values(&mut person));
-        let reach = Reach::of(&person, veil.is_some_and(Veil::is_drawn), licence, &today);
+        let redaction = (!permissions.sees_protected()).then(|| Redaction::of(&person, &today));
+        redaction.iter().for_each(|redaction| redaction.hide_values(&mut person));
+        let reach = Reach::of(&person, redaction.is_some_and(Redaction::is_active), permissions, &today);
         (person, reach)
     }
 
     /// The state of a request as the caller sees it.
     fn state(&self, filed: &Filed, role: Role) -> Step<V, State> {
-        if role == Role::Reviewer || self.at.origin.licence.sees_protected() {
+        if role == Role::Reviewer || self.at.origin.permissions.sees_protected() {
             return Ok(filed.request.state());
         }
-        let veil = Veil::of(
+        let redaction = Redaction::of(
             &self.files.person(filed.request.person_uid)?,
             &day_in_viet_nam(self.at.counters.time_ms),
         );
-        Ok(requests::veiled(filed.request.clone(), veil).state())
+        Ok(requests::redacted(filed.request.clone(), redaction).state())
     }
 
     /// Whether the caller may read every person of a request.
@@ -458,16 +458,17 @@ impl<V: View> Desk<'_, '_, V> {
 
     fn role(&self, filed: &Filed) -> Step<V, Option<Role>> {
         let seen = self.people(filed)?.into_iter().map(|person| self.seen(person));
-        let reach = Reach::of_all(
-            seen.map(|(person, reach)| reach.for_request(&filed.request, &person, self.at.origin.licence)),
-        );
-        Ok(requests::role(self.at.origin.licence, &self.actor.context.agency_id, &filed.request, reach))
+        let reach =
+            Reach::of_all(seen.map(|(person, reach)| {
+                reach.for_request(&filed.request, &person, self.at.origin.permissions)
+            }));
+        Ok(requests::role(self.at.origin.permissions, &self.actor.context.agency_id, &filed.request, reach))
     }
 }
 
 /// The uids of the registered people whom a write names, in its order.
 fn people_of<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Vec<u64>> {
-    let (view, mut uids) = (Veiled::new(view, stamp.origin.licence, stamp.counters), Vec::new());
+    let (view, mut uids) = (Redacted::new(view, stamp.origin.permissions, stamp.counters), Vec::new());
     let mut people = Drafts::new(&view, stamp);
     if let Err(Stop::View(error)) = parties::admit(&mut people, write) {
         return Err(Stop::View(error));

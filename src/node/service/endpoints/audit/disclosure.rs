@@ -3,7 +3,7 @@
 //! An access can be hidden from the person for a time. A hidden access leaves no trace in the response: each page of results has
 //! as many entries as if the access had never happened, and the next-page token refers to the last access shown.
 
-use dancu_domain::protection::Veil;
+use dancu_domain::protection::Redaction;
 use dancu_proto::registry::{
     AccessRecord, AccessedPerson, DiscloseAccessesRequest, DiscloseAccessesResponse, DisclosedAccess,
     Operation, RequestContext,
@@ -15,7 +15,7 @@ use super::history::{limit, limit_to, mark_undone, place, records_of, token, wit
 use super::read_log_blocking;
 use super::search::Search;
 use crate::service::lookup::Lookup;
-use crate::service::read::{LicensedView, valid_key};
+use crate::service::read::{AuthorizedView, valid_key};
 use dancu_store::audit::AuditError;
 use dancu_store::audit::archive::RecordPosition;
 
@@ -29,23 +29,23 @@ pub async fn to_person(
 ) -> Result<DiscloseAccessesResponse, Status> {
     let key = valid_key(request.key, "key")?;
     let (limit, after) = (limit(request.limit)?, place(&request.page)?);
-    let view = call.read(None, |licence| licence.may(Operation::DiscloseAccesses, "")).await?;
+    let view = call.read(None, |permissions| permissions.may(Operation::DiscloseAccesses, "")).await?;
     let uids = records_of(&view, &key)?;
-    let veil = uids.last().map_or(Ok(Veil::default()), |uid| view.veil(*uid))?;
-    let asker = view.licence().agency().map(|agency| agency.agency_id.clone());
+    let redaction = uids.last().map_or(Ok(Redaction::default()), |uid| view.redaction(*uid))?;
+    let asker = view.permissions().agency().map(|agency| agency.agency_id.clone());
     let mut subscriptions = match uids.last().filter(|_| after.is_none()) {
         Some(uid) => view.subscriptions_to(*uid, now_ms()).map_err(|error| view.failed(&error))?,
         None => Vec::new(),
     };
     // As with accesses, the agencies that deal with a person may reveal where the person lives or lived.
     subscriptions.retain(|(it, since)| {
-        Some(&it.agency_id) == asker.as_ref() || !(veil.hides_whereabouts() || veil.seals(*since))
+        Some(&it.agency_id) == asker.as_ref() || !(redaction.hides_whereabouts() || redaction.seals(*since))
     });
     let search = Search::begin(call).await?;
     let uids = with_duplicates(&search, &view, uids).await?;
     let (max_bytes, now_ms) = (call.max_message_bytes() / 2, now_ms());
     let is_told = move |access: &AccessRecord| {
-        may_be_disclosed(access, now_ms) && !is_veiled(access, veil, asker.as_deref())
+        may_be_disclosed(access, now_ms) && !is_veiled(access, redaction, asker.as_deref())
     };
     let found = read_log_blocking(move || {
         let mut found = disclosed(&search, &uids, after, (limit + 1, max_bytes), is_told)?;
@@ -104,10 +104,10 @@ fn may_be_disclosed(access: &AccessRecord, now_ms: u64) -> bool {
 
 /// Whether a protection hides an access from the agency that asks. The offices that dealt with a person reveal where the person
 /// lives or lived. An agency's own reads tell it nothing new, but the fields that its writes changed would confirm a guess.
-fn is_veiled(access: &AccessRecord, veil: Veil, asker: Option<&str>) -> bool {
+fn is_veiled(access: &AccessRecord, redaction: Redaction, asker: Option<&str>) -> bool {
     let is_own = access.context.as_ref().map(|context| context.agency_id.as_str()) == asker;
     let is_write = access.persons.iter().any(|seen| seen.write.is_some());
-    (is_write || !is_own) && (veil.hides_whereabouts() || veil.seals(access.revision))
+    (is_write || !is_own) && (redaction.hides_whereabouts() || redaction.seals(access.revision))
 }
 
 /// True for a write that ordered, shortened or lifted a protection, whose existence is itself a secret.
@@ -116,7 +116,7 @@ fn is_secret(seen: &AccessedPerson) -> bool {
 }
 
 /// Adds the agency's name and the procedure's purpose to an access, and removes the details that are internal to the agency.
-fn described(mut access: AccessRecord, view: &LicensedView) -> DisclosedAccess {
+fn described(mut access: AccessRecord, view: &AuthorizedView) -> DisclosedAccess {
     // The serial number identifies the officer.
     access.certificate.clear();
     access.via_node_id = 0;
@@ -125,10 +125,12 @@ fn described(mut access: AccessRecord, view: &LicensedView) -> DisclosedAccess {
         seen.through_protection = false;
         // The name of a changed field reveals that the field has, or had, a value.
         if let Some(write) = &mut seen.write {
-            write.fields.retain(|field| view.licence().readable_fields().any(|it| i32::from(it) == *field));
+            write
+                .fields
+                .retain(|field| view.permissions().readable_fields().any(|it| i32::from(it) == *field));
         }
         (seen.uid, seen.merged_from) =
-            (view.licence().known(seen.uid), view.licence().known(seen.merged_from));
+            (view.permissions().known(seen.uid), view.permissions().known(seen.merged_from));
     }
     let RequestContext { agency_id, purpose, legal_basis, procedure_code, consent_id, .. } =
         access.context.take().unwrap_or_default();
@@ -157,7 +159,7 @@ mod tests {
     fn hidden_whereabouts_leave_only_the_askers_own_reads() {
         use dancu_proto::registry::{Person, Protection, ProtectionKind};
         let protections = vec![Protection { kind: ProtectionKind::Whereabouts.into(), ..Default::default() }];
-        let veil = Veil::of(&Person { protections, ..Person::default() }, &Default::default());
+        let redaction = Redaction::of(&Person { protections, ..Person::default() }, &Default::default());
         let cases = [("VNEID", false, false), ("VNEID", true, true), ("H01", false, true)];
         for (agency, is_write, is_hidden) in cases {
             let access = AccessRecord {
@@ -168,8 +170,8 @@ mod tests {
                 }],
                 ..AccessRecord::default()
             };
-            assert_eq!(is_veiled(&access, veil, Some("VNEID")), is_hidden, "{agency} {is_write}");
-            assert!(!is_veiled(&access, Veil::default(), Some("VNEID")));
+            assert_eq!(is_veiled(&access, redaction, Some("VNEID")), is_hidden, "{agency} {is_write}");
+            assert!(!is_veiled(&access, Redaction::default(), Some("VNEID")));
         }
     }
 

@@ -17,7 +17,7 @@ use tonic::{Code, Status};
 use super::read_log_blocking;
 use super::search::Search;
 use crate::service::lookup::Lookup;
-use crate::service::read::{LicensedView, valid_key};
+use crate::service::read::{AuthorizedView, valid_key};
 use crate::service::status;
 use dancu_store::audit::archive::{Candidates, RecordPosition, Tag, Wanted};
 use dancu_store::audit::{AuditError, gaps, record};
@@ -64,7 +64,7 @@ pub async fn of_person(
 
 /// Returns the uids of the merged records from which a person took over a number, followed by the uid of the record for `key`.
 /// [`with_duplicates`] finds the other merged records.
-pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64>, Status> {
+pub(super) fn records_of(view: &AuthorizedView, key: &PersonKey) -> Result<Vec<u64>, Status> {
     let person = match key.key {
         // A uid identifies one record, even if that record has been merged.
         Some(Key::PersonUid(uid)) => view.record(uid, "key")?,
@@ -79,7 +79,7 @@ pub(super) fn records_of(view: &LicensedView, key: &PersonKey) -> Result<Vec<u64
 /// The view decides, because a merge may have been annulled, or undone by a restore.
 pub(super) async fn with_duplicates(
     search: &Arc<Search>,
-    view: &LicensedView,
+    view: &AuthorizedView,
     mut uids: Vec<u64>,
 ) -> Result<Vec<u64>, Status> {
     let mut searched = 0;

@@ -15,7 +15,7 @@ use tonic::Status;
 use super::members::is_in_roster;
 use crate::raft::{AsOfError, PlaceFilter, ReadError, ScanLimit};
 use crate::service::lookup::Lookup;
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 
 /// The limits on a message, in people and in bytes. A single revision may exceed them.
 const PEOPLE: usize = 1000;
@@ -39,7 +39,7 @@ pub enum Start {
 pub async fn next(call: &Lookup, asked: FollowRequest) -> Result<FollowResponse, Status> {
     let (feed, view) = call.read_feed(&asked.feed, asked.context.as_ref()).await?;
     let now_ms = now_ms();
-    let scope = Scope::new(feed, view.licence().clone(), now_ms)?.at_level(view.level());
+    let scope = Scope::new(feed, view.permissions().clone(), now_ms)?.at_level(view.level());
     call.access_record.set_fields(scope.fields());
     let start = start(call, asked.cursor, &scope, &view);
     let catches_up = match &start {
@@ -53,7 +53,7 @@ pub async fn next(call: &Lookup, asked: FollowRequest) -> Result<FollowResponse,
 
 /// Reads one message. Blocks.
 pub fn build(
-    view: &LicensedView,
+    view: &AuthorizedView,
     scope: &Scope,
     limit: ScanLimit,
     now_ms: u64,
@@ -72,7 +72,7 @@ pub(super) fn catches_up(cursor: &FeedCursor, revision: u64) -> bool {
 }
 
 /// Decides whether a stream can resume from its cursor or needs a new snapshot.
-fn start(call: &Lookup, cursor: Option<FeedCursor>, scope: &Scope, view: &LicensedView) -> Start {
+fn start(call: &Lookup, cursor: Option<FeedCursor>, scope: &Scope, view: &AuthorizedView) -> Start {
     let revision = view.revision();
     let Some(cursor) = cursor else { return Start::Snapshot(SnapshotReason::First) };
     if cursor.revision > revision || !call.shared.node.goes_on_from(&cursor.cluster_id, cursor.revision) {
@@ -88,7 +88,7 @@ fn start(call: &Lookup, cursor: Option<FeedCursor>, scope: &Scope, view: &Licens
 
 /// The inputs for building one message.
 pub(super) struct Page<'a> {
-    pub view: &'a LicensedView,
+    pub view: &'a AuthorizedView,
     pub scope: &'a Scope,
     pub limit: ScanLimit,
     pub now_ms: u64,

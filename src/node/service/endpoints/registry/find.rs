@@ -10,7 +10,7 @@
 //! A page token holds the position of the last result. That of a short page holds the last index row that was read, unless the agency
 //! is limited to certain units, because that position could reveal a person who lives elsewhere.
 
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::units::{self, Coverage};
 use dancu_domain::{access, matching, text, validate};
 use dancu_messages::api;
@@ -25,7 +25,7 @@ use tonic::Status;
 use super::page::Page;
 use crate::raft::{NameCursor, PlaceFilter};
 use crate::service::lookup::Lookup;
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 use crate::service::status;
 
 /// Default staleness of a first page.
@@ -58,7 +58,7 @@ pub async fn find(call: &Lookup, request: FindPersonsRequest) -> Result<FindPers
     };
     let meta = call.meta_of_read(&view, 0);
     let revision = view.revision();
-    let fields = readable(view.licence());
+    let fields = readable(view.permissions());
     if let Some(fields) = &fields {
         call.access_record.set_fields(fields);
     }
@@ -71,14 +71,14 @@ pub async fn find(call: &Lookup, request: FindPersonsRequest) -> Result<FindPers
 
 /// The caller must be permitted to read the fields that a search reveals. A page token contains a uid, so an agency that knows no
 /// uids gains no search by permission to read only those fields.
-fn may_find(licence: &Licence) -> Result<(), Rejection> {
-    licence.may(Operation::Find, "")?;
-    if licence.knows_uids() { licence.may_read(&REVEALED, "") } else { licence.may_read_whole() }
+fn may_find(permissions: &Permissions) -> Result<(), Rejection> {
+    permissions.may(Operation::Find, "")?;
+    if permissions.knows_uids() { permissions.may_read(&REVEALED, "") } else { permissions.may_read_whole() }
 }
 
 /// The fields to which the results are reduced, or `None` if the caller may read whole records.
-fn readable(licence: &Licence) -> Option<Vec<PersonField>> {
-    licence.may_read_whole().is_err().then(|| licence.readable_fields().collect())
+fn readable(permissions: &Permissions) -> Option<Vec<PersonField>> {
+    permissions.may_read_whole().is_err().then(|| permissions.readable_fields().collect())
 }
 
 fn recent() -> ReadOptions {
@@ -121,13 +121,13 @@ impl Search {
     /// Returns the matches after a position, and the position at which the next page starts.
     pub fn page(
         &self,
-        view: &LicensedView,
+        view: &AuthorizedView,
         after: Option<NameCursor>,
         deadline: Instant,
     ) -> Result<(Vec<FoundPerson>, Option<NameCursor>), Status> {
         let folded = text::folded(&self.name);
-        let of_provinces = view.licence().is_of_provinces();
-        let is_there = |person: &Person| self.is_in_unit(person) && view.licence().covers(person);
+        let of_provinces = view.permissions().is_of_provinces();
+        let is_there = |person: &Person| self.is_in_unit(person) && view.permissions().covers(person);
         let place = (of_provinces || self.unit.is_some()).then_some::<PlaceFilter<'_>>(&is_there);
         let half_time = deadline - (deadline - Instant::now()) / 2;
         let (mut hits, mut bytes) = (Vec::new(), 0);
@@ -174,7 +174,7 @@ impl Search {
         self.unit.as_ref().is_none_or(|unit| within(person.permanent_residence.as_ref(), unit))
     }
 
-    fn hit(&self, view: &LicensedView, person: Person) -> Result<FoundPerson, Status> {
+    fn hit(&self, view: &AuthorizedView, person: Person) -> Result<FoundPerson, Status> {
         let name_strength = matching::strength(&self.name, &person.full_name()).into();
         let standing = view.standing(&person)?.into();
         let person = match &self.fields {

@@ -1,6 +1,6 @@
 //! ReadPerson, BatchReadPersons and ReadPersonHistory, which return whole records by key.
 
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::{facts, validate};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
@@ -13,11 +13,11 @@ use prost::Message;
 use tonic::Status;
 
 use crate::service::lookup::Lookup;
-use crate::service::read::{Fetched, LicensedView, ResolvedPerson, shown, valid_key};
+use crate::service::read::{AuthorizedView, Fetched, ResolvedPerson, shown, valid_key};
 
 pub async fn one(call: &Lookup, request: ReadPersonRequest) -> Result<ReadPersonResponse, Status> {
     let key = valid_key(request.key, "key")?;
-    let view = call.read(request.options.as_ref(), Licence::may_read_whole).await?;
+    let view = call.read(request.options.as_ref(), Permissions::may_read_whole).await?;
     let ResolvedPerson { person, resolution, standing, .. } = call.single_person(&view, &key, "key").await?;
     let meta = call.meta_of_read(&view, person.record_revision);
     let resolution = view.marked(resolution, person.uid, |_| true)?;
@@ -36,8 +36,8 @@ pub async fn batch(
     request: BatchReadPersonsRequest,
 ) -> Result<BatchReadPersonsResponse, Status> {
     validate::keys(&request.keys)?;
-    let view = call.read(request.options.as_ref(), Licence::may_read_whole).await?;
-    call.charge_quota(view.licence().agency(), request.keys.len() as u64 - 1).await?;
+    let view = call.read(request.options.as_ref(), Permissions::may_read_whole).await?;
+    call.charge_quota(view.permissions().agency(), request.keys.len() as u64 - 1).await?;
     let meta = call.meta_of_read(&view, 0);
     let (max_bytes, first_uids) = (call.max_message_bytes(), view.first_uids());
     let results = call.run_batch(move || {
@@ -65,9 +65,9 @@ pub async fn history(
 ) -> Result<ReadPersonHistoryResponse, Status> {
     let key = valid_key(request.key, "key")?;
     let limit = validate::history_limit(request.limit)?;
-    let need = |licence: &Licence| {
-        licence.may(Operation::History, "")?;
-        licence.may_read_whole()
+    let need = |permissions: &Permissions| {
+        permissions.may(Operation::History, "")?;
+        permissions.may_read_whole()
     };
     let view = call.read(request.options.as_ref(), need).await?;
     let person = match &key.key {
@@ -121,7 +121,7 @@ fn fitting(
 }
 
 fn result(
-    view: &LicensedView,
+    view: &AuthorizedView,
     key: &PersonKey,
     fetched: Fetched,
     field: &str,

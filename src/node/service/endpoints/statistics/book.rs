@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use crate::service::lookup::Lookup;
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 use crate::service::status;
 
 /// The number of entries between two looks at the deadline.
@@ -25,7 +25,7 @@ pub(super) fn is_of_communes(figures: &Figures) -> bool {
 
 pub(super) async fn count(
     call: &Lookup,
-    view: LicensedView,
+    view: AuthorizedView,
     by: &[i32],
     period: RangeInclusive<Month>,
 ) -> Result<Vec<StatisticsCount>, Status> {

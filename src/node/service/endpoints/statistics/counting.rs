@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use super::scan::{self, Interrupted};
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 use crate::service::status;
 
 /// How long a request waits for a count.
@@ -47,9 +47,9 @@ pub(in crate::service) struct Counting {
     turn: Arc<Semaphore>,
     progress: Progress,
     whole: Caches,
-    veiled: Caches,
-    /// The revision whose protections the counts in `veiled` reflect; `None` before the first count.
-    veiled_at: Mutex<Option<u64>>,
+    redacted: Caches,
+    /// The revision whose protections the counts in `redacted` reflect; `None` before the first count.
+    redacted_at: Mutex<Option<u64>>,
 }
 
 /// The cached results of one kind of view.
@@ -91,44 +91,44 @@ impl Counting {
             turn: Arc::new(Semaphore::new(1)),
             progress: Progress { stopping, metrics, read: AtomicU64::new(0) },
             whole: Caches::new(),
-            veiled: Caches::new(),
-            veiled_at: Mutex::new(None),
+            redacted: Caches::new(),
+            redacted_at: Mutex::new(None),
         })
     }
 
     /// The caches from which a view may be served; `None` if they may predate one of its protections.
-    fn cached(&self, view: &LicensedView) -> Option<&Caches> {
-        if !view.veils_counts() {
+    fn cached(&self, view: &AuthorizedView) -> Option<&Caches> {
+        if !view.redacts_counts() {
             return Some(&self.whole);
         }
-        (*self.veiled_at.lock() >= Some(view.newest_revision())).then_some(&self.veiled)
+        (*self.redacted_at.lock() >= Some(view.newest_revision())).then_some(&self.redacted)
     }
 
     /// The caches to which a count in this view adds, brought up to date; `None` if they are ahead of the view, so that the caller
     /// must ask again. Only the running count calls this.
-    fn refreshed(&self, view: &LicensedView) -> Result<Option<&Caches>, Status> {
-        if !view.veils_counts() {
+    fn refreshed(&self, view: &AuthorizedView) -> Result<Option<&Caches>, Status> {
+        if !view.redacts_counts() {
             return Ok(Some(&self.whole));
         }
         let newest = view.newest_revision();
-        let checked = self.veiled_at.lock().unwrap_or(newest);
+        let checked = self.redacted_at.lock().unwrap_or(newest);
         if checked > newest {
             return Ok(None);
         }
-        if !scan::has_same_veils(view, checked, &self.progress).map_err(|why| why.status(view))? {
-            self.veiled.clear();
+        if !scan::has_same_redactions(view, checked, &self.progress).map_err(|why| why.status(view))? {
+            self.redacted.clear();
         }
-        *self.veiled_at.lock() = Some(newest);
-        Ok(Some(&self.veiled))
+        *self.redacted_at.lock() = Some(newest);
+        Ok(Some(&self.redacted))
     }
 
     /// Counts the population at a view's revision. Starts from the nearest cached count if that is cheaper than a full scan.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub async fn population(
         self: &Arc<Self>,
-        view: LicensedView,
+        view: AuthorizedView,
     ) -> Result<ResultOrProgress<Arc<Population>>, Status> {
         let (revision, counting) = (view.revision(), self.clone());
         let asked = Arc::new(view.of_fields(scan::fields()));
@@ -146,10 +146,10 @@ impl Counting {
     /// Counts the events recorded in each month. A month that is over must end no later than the view.
     ///
     /// # Errors
-    /// See [`LicensedView::failed`].
+    /// See [`AuthorizedView::failed`].
     pub async fn events(
         self: &Arc<Self>,
-        view: Arc<LicensedView>,
+        view: Arc<AuthorizedView>,
         mut months: Vec<Month>,
     ) -> Result<ResultOrProgress<Vec<(Month, Arc<Events>)>>, Status> {
         // The log's time decides which months are over, because the leader's clock may be behind this node's.

@@ -19,7 +19,7 @@ use tonic::Status;
 
 pub(in crate::service) use self::counting::Counting;
 use dancu_domain::date;
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::statistics::{
     EVENT_FIELDS, FIELDS, Figures, Grouping, Month, REVISED_FOR_MONTHS, Subject, table_for,
 };
@@ -31,7 +31,7 @@ use dancu_proto::registry::{
 use dancu_runtime::machine::{self, now_ms};
 
 use crate::service::lookup::Lookup;
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 use crate::service::status;
 
 /// The maximum number of months in one request for events.
@@ -136,7 +136,7 @@ struct CountQuery {
 
 impl CountQuery {
     /// Returns the state to count, and the kind of results that the caller may get.
-    async fn view(&self, call: &Lookup, options: &ReadOptions) -> Result<(LicensedView, Figures), Status> {
+    async fn view(&self, call: &Lookup, options: &ReadOptions) -> Result<(AuthorizedView, Figures), Status> {
         if self.exact && call.caller().is_operator() {
             return Err(reject(
                 ErrorReason::OperationNotPermitted,
@@ -145,11 +145,11 @@ impl CountQuery {
             )
             .into());
         }
-        let view = call.read(Some(options), |licence| self.authorize(licence)).await?;
+        let view = call.read(Some(options), |permissions| self.authorize(permissions)).await?;
         call.access_record.set_fields(self.counted);
         call.access_record.set_result(if self.exact { "EXACT" } else { "PUBLISHED" });
-        let provinces = || view.licence().units().map(str::to_owned).collect();
-        let figures = match (self.exact, view.licence().may_read(self.counted, "")) {
+        let provinces = || view.permissions().units().map(str::to_owned).collect();
+        let figures = match (self.exact, view.permissions().may_read(self.counted, "")) {
             (false, _) => Figures::Published,
             (true, Ok(())) => Figures::Exact(provinces()),
             (true, Err(_)) => Figures::Large(provinces()),
@@ -159,15 +159,15 @@ impl CountQuery {
 
     /// Two exact counts on either side of a single change reveal what changed, and for whom. A caller may therefore choose an
     /// arbitrary point in time only if it may also read the counted fields in the records.
-    fn authorize(&self, licence: &Licence) -> Result<(), Rejection> {
+    fn authorize(&self, permissions: &Permissions) -> Result<(), Rejection> {
         if !self.exact {
             return Ok(());
         }
-        licence.may(Operation::Statistics, "exact")?;
+        permissions.may(Operation::Statistics, "exact")?;
         if self.is_of_month || defect::has(Defect::FiguresOfAnyMoment) {
             return Ok(());
         }
-        licence.may_read(self.counted, self.field).map_err(|refused| {
+        permissions.may_read(self.counted, self.field).map_err(|refused| {
             let why = api::CountExactOnlyByMonth { cause: refused.message() };
             reject(refused.reason(), refused.field, why)
         })

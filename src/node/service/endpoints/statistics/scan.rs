@@ -13,7 +13,7 @@ use tonic::Status;
 
 use super::counting::Progress;
 use crate::raft::{ReadError, ScanLimit};
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 use crate::service::status;
 
 /// Reading a page of this size takes a few milliseconds.
@@ -38,7 +38,7 @@ impl From<ReadError> for Interrupted {
 
 impl Interrupted {
     /// Converts this to the request's status, and reports a disk failure to the node.
-    pub fn status(&self, view: &LicensedView) -> Status {
+    pub fn status(&self, view: &AuthorizedView) -> Status {
         match self {
             Self::Read(error) => view.failed(error),
             Self::Stopping => status::stopping(),
@@ -53,7 +53,7 @@ pub(super) fn fields() -> Fields {
 
 /// Counts the population in a view. Derives it from the count at another revision if there are few changes in between.
 pub(super) fn population(
-    view: &LicensedView,
+    view: &AuthorizedView,
     nearest: Option<(u64, Arc<Population>)>,
     progress: &Progress,
 ) -> Result<Population, Interrupted> {
@@ -72,7 +72,7 @@ pub(super) fn population(
 }
 
 /// Scans all people with one thread per CPU. Each thread repeatedly takes the next block of uids.
-fn scan_all_people(view: &LicensedView, progress: &Progress) -> Result<Population, Interrupted> {
+fn scan_all_people(view: &AuthorizedView, progress: &Progress) -> Result<Population, Interrupted> {
     let block = PAGE.people as u64;
     let next = AtomicU64::new(1);
     let count_blocks = || -> Result<Population, Interrupted> {
@@ -112,7 +112,7 @@ fn scan_all_people(view: &LicensedView, progress: &Progress) -> Result<Populatio
 
 /// Applies the changes between a known revision and the view's, in either direction.
 fn apply_changes(
-    view: &LicensedView,
+    view: &AuthorizedView,
     known: u64,
     mut people: Population,
     progress: &Progress,
@@ -131,15 +131,15 @@ fn apply_changes(
 }
 
 /// Whether no protection has changed after a revision. False if those changes are no longer known.
-pub(super) fn has_same_veils(
-    view: &LicensedView,
+pub(super) fn has_same_redactions(
+    view: &AuthorizedView,
     mut after: u64,
     progress: &Progress,
 ) -> Result<bool, Interrupted> {
     let mut pace = Pace::default();
     while after < view.newest_revision() {
         pace.rest_blocking();
-        after = match pace.piece(|| view.same_veils_until(after, PAGE)) {
+        after = match pace.piece(|| view.same_redactions_until(after, PAGE)) {
             Ok(Some(through)) => through,
             Ok(None) | Err(ReadError::AsOf(_)) => return Ok(false),
             Err(error) => return Err(error.into()),
@@ -152,7 +152,7 @@ pub(super) fn has_same_veils(
 /// The events recorded during a month, as far as the view includes them. Continues from `known`, the count up to an earlier
 /// revision.
 pub(super) fn events(
-    view: &LicensedView,
+    view: &AuthorizedView,
     month: Month,
     known: Option<(u64, Arc<Events>)>,
     progress: &Progress,
@@ -175,7 +175,7 @@ pub(super) fn events(
     Ok(events)
 }
 
-fn add_change(view: &LicensedView, change: &PersonChange, events: &mut Events) -> Result<(), ReadError> {
+fn add_change(view: &AuthorizedView, change: &PersonChange, events: &mut Events) -> Result<(), ReadError> {
     let before = change.before.as_ref().and_then(|row| row.person.as_ref());
     match before.filter(|_| Events::needs_history(change)) {
         Some(before) => events.add_after(&view.versions_before(before.uid, before.record_revision)?, change),

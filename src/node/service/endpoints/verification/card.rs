@@ -1,7 +1,7 @@
 //! The document by which a request identifies a person: the QR code of an identity card, or a key that is a document's number.
 
 use dancu_domain::credential::verdict_as_presented;
-use dancu_domain::policy::{Licence, budget};
+use dancu_domain::policy::{Permissions, budget};
 use dancu_domain::{card, date};
 use dancu_messages::api;
 use dancu_proto::error::reject;
@@ -15,7 +15,7 @@ use tonic::Status;
 
 use crate::service::budget::FailedAttempts;
 use crate::service::endpoints::credentials::as_far_as_known;
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 
 /// The keys that a card with this number may have. Its QR code does not say which type it is printed on.
 pub fn keys(number: &str) -> Vec<CredentialKey> {
@@ -36,7 +36,7 @@ pub fn misfit(verdict: CredentialVerdict, has_same_issue_date: bool) -> u8 {
 
 /// The failed attempt in the verdict on a recorded document, if its issue date was wrong. The inner error is `GUESS_BUDGET`.
 pub fn wrong_date(
-    view: &LicensedView,
+    view: &AuthorizedView,
     uid: u64,
     verdict: CredentialVerdict,
     issued_on: Option<PartialDate>,
@@ -61,7 +61,7 @@ pub fn is_presented(key: Option<&PersonKey>, card_qr: &str) -> bool {
 /// Returns what VerifyCredential would say today about that document, or UNSPECIFIED if the agency may not ask. `holder` must be
 /// the whole record. The inner error is `GUESS_BUDGET`.
 pub fn check(
-    view: &LicensedView,
+    view: &AuthorizedView,
     key: Option<&PersonKey>,
     card_qr: &str,
     holder: &Person,
@@ -71,7 +71,7 @@ pub fn check(
         (_, Some(Key::Credential(key))) => (vec![key.clone()], None),
         _ => Default::default(),
     };
-    keys.retain(|key| view.licence().may_check(key.r#type, "").is_ok());
+    keys.retain(|key| view.permissions().may_check(key.r#type, "").is_ok());
     let today = date::day_in_viet_nam(now_ms());
     let recorded = keys.iter().filter_map(|key| holder.credential(key.r#type, &key.number));
     let verdicts = recorded
@@ -106,21 +106,21 @@ pub fn expand(subject: &mut Subject, prefix: &str) -> Result<usize, Rejection> {
 
 /// Removes those of the first `added` claims that the agency may not verify. If the agency may verify none of the subject's claims,
 /// all remain and get NOT_PERMITTED, because a subject without claims would match trivially.
-pub fn keep_permitted(subject: &mut Subject, added: usize, licence: &Licence) {
-    if added > 0 && subject.claims.iter().any(|claim| licence.permits(claim)) {
+pub fn keep_permitted(subject: &mut Subject, added: usize, permissions: &Permissions) {
+    if added > 0 && subject.claims.iter().any(|claim| permissions.permits(claim)) {
         let from_card: Vec<Claim> =
-            subject.claims.drain(..added).filter(|claim| licence.permits(claim)).collect();
+            subject.claims.drain(..added).filter(|claim| permissions.permits(claim)).collect();
         subject.claims.splice(..0, from_card);
     }
 }
 
 /// The attributes in a QR code, if there is one, that the agency may not verify.
-pub fn skipped(card_qr: &str, licence: &Licence) -> Vec<i32> {
+pub fn skipped(card_qr: &str, permissions: &Permissions) -> Vec<i32> {
     if card_qr.is_empty() {
         return Vec::new();
     }
     let claims = card::parse(card_qr, "").into_iter().flat_map(|card| card.claims);
-    claims.filter(|claim| !licence.permits(claim)).map(|claim| claim.attribute).collect()
+    claims.filter(|claim| !permissions.permits(claim)).map(|claim| claim.attribute).collect()
 }
 
 /// The rejection of a field that is set although the QR code takes its place.

@@ -3,7 +3,7 @@
 
 use dancu_domain::fields::Fields;
 use dancu_domain::outcome::{self, Caveats};
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::{date, matching, validate};
 use dancu_proto::registry::{
     Attribute, AttributeVerdict, BatchVerifyRequest, BatchVerifyResponse, Caveat, Claim, CredentialVerdict,
@@ -17,7 +17,7 @@ use super::{card, disclosure};
 use crate::service::access_record::AccessRecordBuilder;
 use crate::service::budget::{self, FailedAttempts};
 use crate::service::lookup::Lookup;
-use crate::service::read::{Fetched, LicensedView, ResolvedPerson};
+use crate::service::read::{AuthorizedView, Fetched, ResolvedPerson};
 use crate::service::status;
 
 /// Verifies claims about one person.
@@ -26,9 +26,9 @@ pub async fn verify(call: &Lookup, request: &mut VerifyRequest) -> Result<Verify
     validate::subject(subject)?;
     let from_card = card::expand(subject, "subject.")?;
     let field = if from_card > 0 { "subject.card_qr" } else { "subject.claims" };
-    let need = |licence: &Licence| licence.may_verify_some(&subject.claims, field);
+    let need = |permissions: &Permissions| permissions.may_verify_some(&subject.claims, field);
     let view = call.read(request.options.as_ref(), need).await?;
-    card::keep_permitted(subject, from_card, view.licence());
+    card::keep_permitted(subject, from_card, view.permissions());
     let view = narrowed(view, std::slice::from_mut(subject));
     let (mut answer, wrong) = answer(call, &view, subject).await?;
     answer.guesses = charge_wrong_claims(call, &view, wrong).await?;
@@ -49,10 +49,10 @@ pub fn today() -> PartialDate {
 }
 
 /// Completes the claims, and reduces the view to what the results depend on.
-fn narrowed(view: LicensedView, subjects: &mut [Subject]) -> LicensedView {
+fn narrowed(view: AuthorizedView, subjects: &mut [Subject]) -> AuthorizedView {
     subjects.iter_mut().for_each(|subject| date_ages(&mut subject.claims));
     let has_document = subjects.iter().any(|it| card::is_presented(it.key.as_ref(), &it.card_qr));
-    if has_document && view.licence().may(Operation::VerifyCredential, "").is_ok() {
+    if has_document && view.permissions().may(Operation::VerifyCredential, "").is_ok() {
         return view;
     }
     view.for_claims(subjects.iter().flat_map(|subject| &subject.claims))
@@ -61,7 +61,7 @@ fn narrowed(view: LicensedView, subjects: &mut [Subject]) -> LicensedView {
 /// Returns the response for one person, and the failed attempts in it.
 async fn answer(
     call: &Lookup,
-    view: &LicensedView,
+    view: &AuthorizedView,
     subject: &Subject,
 ) -> Result<(VerifyResponse, FailedAttempts), Status> {
     let key = status::required(subject.key.as_ref(), "subject.key")?;
@@ -88,7 +88,7 @@ async fn answer(
         verdicts,
         resolution,
         standing,
-        living_required: view.licence().requires_living(),
+        living_required: view.permissions().requires_living(),
         receipt: None,
         guesses: None,
         outcome,
@@ -102,19 +102,19 @@ async fn answer(
 pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<BatchVerifyResponse, Status> {
     let BatchVerifyRequest { subjects, options, .. } = request;
     validate::subjects(&subjects)?;
-    let need = |licence: &Licence| {
+    let need = |permissions: &Permissions| {
         // A card brings its own claims.
         let on_cards = subjects.iter().filter_map(|it| dancu_domain::card::parse(&it.card_qr, "").ok());
         let claims = || subjects.iter().flat_map(|subject| &subject.claims);
         if subjects.iter().all(|subject| subject.card_qr.is_empty()) {
-            return licence.may_verify_some(claims(), "subjects");
+            return permissions.may_verify_some(claims(), "subjects");
         }
         let on_cards: Vec<Claim> = on_cards.flat_map(|card| card.claims).collect();
-        licence.may_verify_some(on_cards.iter().chain(claims()), "subjects")
+        permissions.may_verify_some(on_cards.iter().chain(claims()), "subjects")
     };
     let view = call.read(options.as_ref(), need).await?;
-    call.charge_quota(view.licence().agency(), subjects.len() as u64 - 1).await?;
-    let (meta, living_required) = (Some(call.meta_of_read(&view, 0)), view.licence().requires_living());
+    call.charge_quota(view.permissions().agency(), subjects.len() as u64 - 1).await?;
+    let (meta, living_required) = (Some(call.meta_of_read(&view, 0)), view.permissions().requires_living());
     let results = verify_all(call, view, subjects).await?.into_iter().map(|(_, result)| result).collect();
     call.sendable(BatchVerifyResponse { meta, results, living_required }, "subjects")
 }
@@ -123,21 +123,21 @@ pub async fn batch_verify(call: &Lookup, request: BatchVerifyRequest) -> Result<
 /// merge, or 0.
 ///
 /// # Errors
-/// See [`LicensedView::failed`] and [`charge_wrong_claims`].
+/// See [`AuthorizedView::failed`] and [`charge_wrong_claims`].
 pub async fn verify_all(
     call: &Lookup,
-    view: LicensedView,
+    view: AuthorizedView,
     mut subjects: Vec<Subject>,
 ) -> Result<Vec<(u64, SubjectResult)>, Status> {
     let from_cards: Vec<_> = subjects.iter_mut().map(|subject| card::expand(subject, "")).collect();
     let view = narrowed(view, &mut subjects);
-    let licence = view.licence().clone();
+    let permissions = view.permissions().clone();
     let access_record = call.access_record.clone();
     let results = call.run_batch(move || {
         let (mut results, mut wrong) = (Vec::with_capacity(subjects.len()), FailedAttempts::default());
         for (subject, from_card) in subjects.iter_mut().zip(&from_cards) {
             if let Ok(added) = from_card {
-                card::keep_permitted(subject, *added, view.licence());
+                card::keep_permitted(subject, *added, view.permissions());
             }
         }
         let fetched = view.fetch_all(subjects.iter().map(|subject| (subject.key.as_ref(), "key")));
@@ -154,7 +154,7 @@ pub async fn verify_all(
         Ok((results, wrong))
     });
     let (results, wrong) = results.await?;
-    let counted = call.charge(&licence, wrong).await?;
+    let counted = call.charge(&permissions, wrong).await?;
     call.access_record.withdraw_verdicts(|uid| counted.refused.contains_key(&uid));
     let told = results.into_iter().enumerate().map(|(position, ([uid, identified], result))| {
         match counted.refused.get(&uid) {
@@ -167,7 +167,7 @@ pub async fn verify_all(
 
 /// Returns the uids of the person and of the record that the key identified, the result, and the failed attempts.
 fn result(
-    view: &LicensedView,
+    view: &AuthorizedView,
     access_record: &AccessRecordBuilder,
     subject: &Subject,
     fetched: Fetched,
@@ -186,7 +186,7 @@ fn result(
 
 /// Compares a subject's claims with the person that its key identifies. The inner error is `GUESS_BUDGET`.
 fn judge(
-    view: &LicensedView,
+    view: &AuthorizedView,
     access_record: &AccessRecordBuilder,
     subject: &Subject,
     ResolvedPerson { person, resolution, standing, .. }: ResolvedPerson,
@@ -197,7 +197,7 @@ fn judge(
             Ok(comparison) => comparison,
             Err(refused) => return Ok(Err(refused)),
         };
-    let skipped = card::skipped(&subject.card_qr, view.licence());
+    let skipped = card::skipped(&subject.card_qr, view.permissions());
     let (mut caveats, mut relied_on) = (view.caveats().skipped(&skipped), outcome::field_of(key));
     if card::is_presented(key, &subject.card_qr) {
         // Like the standing, the state of a document is only for a caller who knows its holder.
@@ -212,7 +212,7 @@ fn judge(
     }
     access_record.set_verdicts(person.uid, &verdicts);
     let (all_match, by_token) = (
-        claims_match && disclosure::accepts(view.licence(), standing, &resolution),
+        claims_match && disclosure::accepts(view.permissions(), standing, &resolution),
         disclosure::is_token(key),
     );
     let standing = disclosure::standing(standing, by_token || verdicts.iter().any(is_match));
@@ -224,7 +224,7 @@ fn judge(
         standing: standing.into(),
         verdicts,
         resolution: Some(disclosure::resolution(resolution, all_match || by_token)),
-        record_revision: view.licence().known(person.record_revision),
+        record_revision: view.permissions().known(person.record_revision),
         missing: None,
         guesses: None,
         outcome,
@@ -254,10 +254,10 @@ fn missing(position: usize, why: Rejection) -> SubjectResult {
 /// `GUESS_BUDGET` when the budget is exceeded; see [`crate::service::call::Call::write`].
 pub async fn charge_wrong_claims(
     call: &Lookup,
-    view: &LicensedView,
+    view: &AuthorizedView,
     wrong: FailedAttempts,
 ) -> Result<Option<GuessBudget>, Status> {
-    let counted = call.charge(view.licence(), wrong).await?;
+    let counted = call.charge(view.permissions(), wrong).await?;
     match counted.refused.values().next() {
         Some(until_ms) => Err(view.refusal(&budget::over_budget(*until_ms))),
         None => Ok(counted.left.into_values().min_by_key(|budget| budget.left)),
@@ -270,9 +270,9 @@ type Comparison = (Vec<AttributeVerdict>, bool, FailedAttempts);
 /// Compares claims about a person, provided that the agency has guess budget left. `disputed` are the fields under review.
 ///
 /// # Errors
-/// `GUESS_BUDGET` when the budget is exhausted. See also [`LicensedView::failed`].
+/// `GUESS_BUDGET` when the budget is exhausted. See also [`AuthorizedView::failed`].
 pub fn compare_within_budget(
-    view: &LicensedView,
+    view: &AuthorizedView,
     person: &Person,
     claims: &[Claim],
     disputed: Fields,
@@ -299,34 +299,39 @@ pub fn compare_within_budget(
 
 /// Returns the verdicts in the order of the claims. Claims that the agency may not verify are excluded from the comparison, because
 /// name parts are compared jointly and could leak information about those claims.
-fn compare(view: &LicensedView, person: &Person, claims: &[Claim]) -> Result<Vec<AttributeVerdict>, Status> {
-    let (licence, level) = (view.licence(), view.level());
-    let weakest = |attribute| licence.weakest(attribute).unwrap_or_default();
+fn compare(
+    view: &AuthorizedView,
+    person: &Person,
+    claims: &[Claim],
+) -> Result<Vec<AttributeVerdict>, Status> {
+    let (permissions, level) = (view.permissions(), view.level());
+    let weakest = |attribute| permissions.weakest(attribute).unwrap_or_default();
     let today = today();
     // Only the facts tell whether a person has no permanent residence, or it is unknown.
     let is_of_facts = |claim: &Claim| {
         claim.on.is_some()
             || (person.permanent_residence.is_none() && claim.attribute() == Attribute::PermanentResidence)
     };
-    let is_plain = |claim: &Claim| !is_of_facts(claim) && licence.permits(claim);
+    let is_plain = |claim: &Claim| !is_of_facts(claim) && permissions.permits(claim);
     if claims.iter().all(is_plain) {
         return Ok(matching::verify_on(person, claims, &weakest, level, Some(today)));
     }
     let plain: Vec<Claim> = claims.iter().filter(|claim| is_plain(claim)).cloned().collect();
     let mut judged = matching::verify_on(person, &plain, &weakest, level, Some(today)).into_iter();
-    let needs_facts = claims.iter().any(|claim| is_of_facts(claim) && licence.permits(claim));
+    let needs_facts = claims.iter().any(|claim| is_of_facts(claim) && permissions.permits(claim));
     let (facts, born) = if needs_facts { view.facts(person.uid, &today)? } else { Default::default() };
     let verdict = |claim: &Claim| match claim.on {
-        _ if !licence.permits(claim) => not_permitted(licence, claim),
+        _ if !permissions.permits(claim) => not_permitted(permissions, claim),
         _ if is_of_facts(claim) => matching::verify_past((&facts, born), claim, &weakest, level, &today),
         _ => judged.next().unwrap_or_default(),
     };
     Ok(claims.iter().map(verdict).collect())
 }
 
-fn not_permitted(licence: &Licence, claim: &Claim) -> AttributeVerdict {
-    let denied =
-        licence.may_verify(&[claim.attribute()], "").and_then(|()| licence.may(Operation::History, ""));
+fn not_permitted(permissions: &Permissions, claim: &Claim) -> AttributeVerdict {
+    let denied = permissions
+        .may_verify(&[claim.attribute()], "")
+        .and_then(|()| permissions.may(Operation::History, ""));
     let denied = denied.err().unwrap_or_default();
     AttributeVerdict {
         attribute: claim.attribute,

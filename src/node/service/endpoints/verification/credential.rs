@@ -5,7 +5,7 @@ use dancu_domain::command::Alias;
 use dancu_domain::date::surely_before;
 use dancu_domain::fields::Fields;
 use dancu_domain::outcome::Caveats;
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_domain::{credential, validate};
 use dancu_messages::{Message, api};
 use dancu_proto::error::{localizable, reject};
@@ -22,7 +22,7 @@ use super::{claims, disclosure};
 use crate::service::budget::FailedAttempts;
 use crate::service::endpoints::credentials::as_far_as_known;
 use crate::service::lookup::Lookup;
-use crate::service::read::{LicensedView, ResolvedPerson};
+use crate::service::read::{AuthorizedView, ResolvedPerson};
 use crate::service::status;
 
 /// A recorded document that the presented one may be, and the verdict if it is.
@@ -42,15 +42,18 @@ pub async fn verify(
     let on = validate::day(Some(request.on.get_or_insert_with(claims::today)), "on")?;
     claims::date_ages(&mut request.holder_claims);
     let field = if request.card_qr.is_empty() { "credential.type" } else { "card_qr" };
-    let need = |licence: &Licence| {
-        licence.may(Operation::VerifyCredential, "")?;
-        keys.iter().map(|key| licence.may_check(key.r#type, field)).reduce(Result::or).unwrap_or(Ok(()))?;
-        licence.may_verify_some(&request.holder_claims, "holder_claims")
+    let need = |permissions: &Permissions| {
+        permissions.may(Operation::VerifyCredential, "")?;
+        keys.iter()
+            .map(|key| permissions.may_check(key.r#type, field))
+            .reduce(Result::or)
+            .unwrap_or(Ok(()))?;
+        permissions.may_verify_some(&request.holder_claims, "holder_claims")
     };
     let view = call.read(request.options.as_ref(), need).await?;
-    let licence = view.licence();
-    keys.retain(|key| licence.may_check(key.r#type, field).is_ok());
-    request.holder_claims.splice(..0, card_claims.into_iter().filter(|claim| licence.permits(claim)));
+    let permissions = view.permissions();
+    keys.retain(|key| permissions.may_check(key.r#type, field).is_ok());
+    request.holder_claims.splice(..0, card_claims.into_iter().filter(|claim| permissions.permits(claim)));
     let found = best_candidate(call, &view, &keys, request, &on).await?;
     let is_found = |key: &CredentialKey| found.as_ref().is_none_or(|it| it.document.r#type == key.r#type);
     request.credential = keys.into_iter().find(is_found);
@@ -61,7 +64,7 @@ pub async fn verify(
             (unknown(call, &view, request, is_cancelled), FailedAttempts::default())
         }
     };
-    response.living_required = licence.requires_living();
+    response.living_required = permissions.requires_living();
     response.guesses = claims::charge_wrong_claims(call, &view, wrong).await?;
     Ok(response)
 }
@@ -92,7 +95,7 @@ fn presented(request: &mut VerifyCredentialRequest) -> Result<(Vec<CredentialKey
 /// Whether an unknown card has a canceled personal id, which Verify tells every agency that may verify a claim.
 async fn has_cancelled_id(
     call: &Lookup,
-    view: &LicensedView,
+    view: &AuthorizedView,
     request: &VerifyCredentialRequest,
 ) -> Result<bool, Status> {
     let is_card =
@@ -105,7 +108,7 @@ async fn has_cancelled_id(
 /// Looks up the documents with these keys, and returns the one whose issue date fits best.
 async fn best_candidate(
     call: &Lookup,
-    view: &LicensedView,
+    view: &AuthorizedView,
     keys: &[CredentialKey],
     request: &VerifyCredentialRequest,
     on: &PartialDate,
@@ -133,7 +136,7 @@ async fn best_candidate(
 /// they are a couple about whom it claims nothing.
 async fn holder(
     call: &Lookup,
-    view: &LicensedView,
+    view: &AuthorizedView,
     key: &CredentialKey,
     request: &VerifyCredentialRequest,
 ) -> Result<Result<ResolvedPerson, Rejection>, Status> {
@@ -164,7 +167,7 @@ async fn holder(
 /// Returns the response for a recorded document, and the failed attempts in it.
 fn judge(
     call: &Lookup,
-    view: &LicensedView,
+    view: &AuthorizedView,
     request: &VerifyCredentialRequest,
     Candidate { holder, document, verdict }: Candidate,
 ) -> Result<(VerifyCredentialResponse, FailedAttempts), Status> {
@@ -183,7 +186,7 @@ fn judge(
             .map_err(|refused| view.refusal(&refused))?
     };
     let matches = claims_match && verdict == InForce;
-    let all_match = matches && disclosure::accepts(view.licence(), standing, &resolution);
+    let all_match = matches && disclosure::accepts(view.permissions(), standing, &resolution);
     call.access_record.set_result(if matches && !all_match {
         disclosure::NOT_LIVING
     } else {
@@ -191,7 +194,7 @@ fn judge(
     });
     call.access_record.set_verdicts(person.uid, &holder_verdicts);
     let has_cancelled_id = resolution.cancelled || person.cancelled_personal_ids.contains(&document.number);
-    let skipped = skipped(&request.card_qr, view.licence());
+    let skipped = skipped(&request.card_qr, view.permissions());
     let (outcome, caveats) = caveats(view, request, verdict)
         .skipped(&skipped)
         .claims(&request.holder_claims, &holder_verdicts, person.birth_date, claims::today())
@@ -240,13 +243,13 @@ fn not_compared(claim: &Claim) -> AttributeVerdict {
     }
 }
 
-fn caveats(view: &LicensedView, request: &VerifyCredentialRequest, verdict: CredentialVerdict) -> Caveats {
+fn caveats(view: &AuthorizedView, request: &VerifyCredentialRequest, verdict: CredentialVerdict) -> Caveats {
     view.caveats().document(verdict).with(Caveat::OtherDate, request.on != Some(claims::today()))
 }
 
 fn unknown(
     call: &Lookup,
-    view: &LicensedView,
+    view: &AuthorizedView,
     request: &VerifyCredentialRequest,
     has_cancelled_id: bool,
 ) -> VerifyCredentialResponse {

@@ -8,7 +8,7 @@
 //!   caller a stranger's token.
 
 use dancu_defects::{self as defect, Defect};
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{KeyResolution, PersonKey, Standing};
 
@@ -16,8 +16,8 @@ use dancu_proto::registry::{KeyResolution, PersonKey, Standing};
 pub const NOT_LIVING: &str = "NOT_LIVING";
 
 /// Whether the policies of the call let a verification of a person with this standing, found in this way, succeed.
-pub fn accepts(licence: &Licence, standing: Standing, resolution: &KeyResolution) -> bool {
-    (standing == Standing::Alive && !resolution.cancelled) || !licence.requires_living()
+pub fn accepts(permissions: &Permissions, standing: Standing, resolution: &KeyResolution) -> bool {
+    (standing == Standing::Alive && !resolution.cancelled) || !permissions.requires_living()
 }
 
 /// The standing for a response. `knows_person` is true if the caller has shown that it knows the person.

@@ -1,7 +1,7 @@
 //! VerifyHousehold, which checks whether two people belong to the same household and have the claimed roles in it.
 
 use dancu_domain::outcome::{self, Caveats};
-use dancu_domain::policy::{Licence, budget};
+use dancu_domain::policy::{Permissions, budget};
 use dancu_domain::validate;
 use dancu_messages::api;
 use dancu_proto::registry::{
@@ -13,7 +13,7 @@ use tonic::Status;
 use super::{card, claims, disclosure};
 use crate::service::budget::FailedAttempts;
 use crate::service::lookup::Lookup;
-use crate::service::read::{LicensedView, ResolvedPerson, valid_key};
+use crate::service::read::{AuthorizedView, ResolvedPerson, valid_key};
 use crate::service::status;
 
 /// Reads both people from the same view and returns the verdicts.
@@ -31,7 +31,8 @@ pub async fn verify(
     let (role, other_role) = role?;
     let asks_role = role != HouseholdRole::Unspecified || other_role != HouseholdRole::Unspecified;
     let attributes = [Attribute::ResidenceFileNo, Attribute::HouseholdRole];
-    let need = |licence: &Licence| licence.may_verify(&attributes[..1 + usize::from(asks_role)], "");
+    let need =
+        |permissions: &Permissions| permissions.may_verify(&attributes[..1 + usize::from(asks_role)], "");
     let view = call.read(request.options.as_ref(), need).await?;
     let first = call.single_person(&view, &key, "person").await?;
     let second = call.single_person(&view, &other_key, "other").await?;
@@ -46,7 +47,7 @@ pub async fn verify(
     let verdicts = [has_role(person, role), has_role(other, other_role)];
     let asked = verdicts.into_iter().filter(|verdict| *verdict != Verdict::Unspecified);
     let matches = asked.chain([same_household]).all(|verdict| verdict == Verdict::Match);
-    let accepts = |it: &ResolvedPerson| disclosure::accepts(view.licence(), it.standing, &it.resolution);
+    let accepts = |it: &ResolvedPerson| disclosure::accepts(view.permissions(), it.standing, &it.resolution);
     let all_match = matches && accepts(&first) && accepts(&second);
     let result = if matches && !all_match { disclosure::NOT_LIVING } else { same_household.as_str_name() };
     call.access_record.set_result(result);
@@ -71,7 +72,7 @@ pub async fn verify(
         guesses,
         standing: standing.into(),
         other_standing: other_standing.into(),
-        living_required: view.licence().requires_living(),
+        living_required: view.permissions().requires_living(),
         cancelled: first.resolution.cancelled || second.resolution.cancelled,
         receipt: None,
         outcome,
@@ -81,7 +82,7 @@ pub async fn verify(
 
 /// Adds the caveats about one of the two people, and returns the standing to disclose.
 fn conclude(
-    view: &LicensedView,
+    view: &AuthorizedView,
     mut caveats: Caveats,
     (key, found): (&PersonKey, &ResolvedPerson),
     [same_household, role]: [Verdict; 2],

@@ -3,7 +3,7 @@
 
 use dancu_domain::command::Alias;
 use dancu_domain::fields::Fields;
-use dancu_domain::policy::{Licence, budget};
+use dancu_domain::policy::{Permissions, budget};
 use dancu_domain::validate;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::person_key::Key;
@@ -27,7 +27,7 @@ pub async fn link(
 ) -> Result<VerifyIdentifierLinkResponse, Status> {
     validate::old_id(&request.old_id_number, "old_id_number")
         .and_then(|()| validate::personal_id(&request.personal_id, "personal_id"))?;
-    let need = |licence: &Licence| licence.may_verify(&[Attribute::OldIdNumber], "old_id_number");
+    let need = |permissions: &Permissions| permissions.may_verify(&[Attribute::OldIdNumber], "old_id_number");
     let view = call.read(request.options.as_ref(), need).await?;
     let key = Key::PersonalId(request.personal_id.clone()).into();
     let ResolvedPerson { person, resolution, standing, .. } =
@@ -51,7 +51,7 @@ pub async fn link(
     let known = view.earlier_attempts(person.uid)?.map_err(|refused| view.refusal(&refused))?;
     let mut wrong = FailedAttempts::default();
     let link = if person.old_id_numbers.contains(&request.old_id_number) {
-        if !disclosure::accepts(view.licence(), standing, &resolution) {
+        if !disclosure::accepts(view.permissions(), standing, &resolution) {
             IdentifierLink::NotLiving
         } else if view.has_single_holder(&Alias::OldId(request.old_id_number.clone()))? {
             IdentifierLink::Linked
@@ -95,8 +95,8 @@ pub async fn resolve(
     request: ResolveIdentifierRequest,
 ) -> Result<ResolveIdentifierResponse, Status> {
     validate::personal_id(&request.personal_id, "personal_id")?;
-    let need = |licence: &Licence| {
-        licence.may_read(&[PersonField::PersonalId, PersonField::CancelledPersonalIds], "")
+    let need = |permissions: &Permissions| {
+        permissions.may_read(&[PersonField::PersonalId, PersonField::CancelledPersonalIds], "")
     };
     let view = call.read(request.options.as_ref(), need).await?;
     let key = Key::PersonalId(request.personal_id.clone()).into();

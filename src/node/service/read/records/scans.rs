@@ -1,4 +1,4 @@
-//! Veils the scans behind feeds and statistics. Reading all people takes no more rows than without protections, and neither does
+//! Redacts the scans behind feeds and statistics. Reading all people takes no more rows than without protections, and neither does
 //! a feed that is up to date. A scan of older changes also reads the current record of each person.
 
 use std::borrow::Cow;
@@ -122,11 +122,11 @@ impl Records {
     }
 
     fn resend(&self, change: &PersonChange, [before, after]: &[Hidden; 2]) -> Resend {
-        if !matches!(self.sight, Sight::Veiled) {
+        if !matches!(self.sight, Sight::Redacted) {
             let fields = if has_other_protections(change) { Fields::ALL } else { Fields::NONE };
             return Resend { fields, withdraws: false };
         }
-        let mut resend = after.veil.resend(change);
+        let mut resend = after.redaction.resend(change);
         // The consumer may have received a link before it was hidden.
         if before.links.iter().any(|link| !after.links.contains(link)) {
             resend.fields = resend.fields.with(PersonField::Relations);
@@ -134,15 +134,15 @@ impl Records {
         resend
     }
 
-    /// Scans the changes after `revision` for one that alters the veil over a person's earlier versions. Returns the revision up to
+    /// Scans the changes after `revision` for one that alters the redaction of a person's earlier versions. Returns the revision up to
     /// which there is none, or `None` if it finds one.
-    pub fn same_veils_until(&self, revision: u64, limit: ScanLimit) -> Result<Option<u64>, ReadError> {
+    pub fn same_redactions_until(&self, revision: u64, limit: ScanLimit) -> Result<Option<u64>, ReadError> {
         let scan = self.newest().clone().of_fields(Fields::IDENTITY).changes_after(revision, limit)?;
         for change in &scan.changes {
             let before = change.before.as_ref().and_then(|row| row.person.as_ref());
             let Some((before, after)) = before.zip(change.after.person.as_ref()) else { continue };
             let changes_hands = before.merged_into != after.merged_into
-                && (!after.protections.is_empty() || self.veil(after.uid)?.is_drawn());
+                && (!after.protections.is_empty() || self.redaction(after.uid)?.is_active());
             if changes_hands || has_other_protections(change) {
                 return Ok(None);
             }

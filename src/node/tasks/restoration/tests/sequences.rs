@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::process::Command as Process;
 
 use dancu_domain::level::HIGHEST;
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_proto::registry::{AccessPolicy, LegalBasis, Operation, PersonField, RequestContext};
 use dancu_proto::store::{BeginCluster, ConfirmRecovery};
 use dancu_runtime::machine::now_ms;
@@ -91,8 +91,8 @@ impl Cluster {
         let policies = self.state.view().policies().clone();
         let (purpose, legal_basis) = ("sales".to_owned(), LegalBasis::Law.into());
         let context = RequestContext { agency_id: SHOP.to_owned(), purpose, legal_basis, ..context() };
-        let licence = policies.licence(SHOP, &context, |_| None, 1).ok()?;
-        Some(policies.token(uid, &licence)).filter(|token| !token.is_empty())
+        let permissions = policies.permissions(SHOP, &context, |_| None, 1).ok()?;
+        Some(policies.token(uid, &permissions)).filter(|token| !token.is_empty())
     }
 
     /// Checks the first invariant for one person.
@@ -104,7 +104,7 @@ impl Cluster {
         if is_other(*uid) {
             return Err(format!("uid {uid} means two things"));
         }
-        let resolve = |token: &String| view.policies().uid_of(token, &Licence::everything(), "key").ok();
+        let resolve = |token: &String| view.policies().uid_of(token, &Permissions::everything(), "key").ok();
         if token.as_ref().and_then(resolve).is_some_and(is_other) {
             return Err(format!("the token of uid {uid} means two things"));
         }

@@ -168,7 +168,7 @@ fn reporter_cannot_tell_whether_a_hidden_field_was_corrected() {
         };
         assert_eq!(state == Ok(State::Applied), is_right);
         let licence = r.policies().covering("BANK", &context(), r.counters.time_ms).unwrap();
-        let request = requests::veiled(r.requests().remove(0), Veil::of(&record(&r, 1), &TODAY));
+        let request = requests::redacted(r.requests().remove(0), Redaction::of(&record(&r, 1), &TODAY));
         let withdrawal = Command {
             context: Some(RequestContext { agency_id: "BANK".into(), ..context() }),
             op: Some(command::Op::DecideChangeRequest(step(&id, Action::Withdraw).into())),

@@ -388,8 +388,8 @@ impl Registers {
     fn by_token(&self, n: usize, method: &str, message: &[u8]) -> Vec<u8> {
         let state = self.servers[n].node.replica().unwrap().state.view();
         let context = RequestContext::default();
-        let licence = state.policies().licence(AGENCY, &context, |_| None, now_ms()).unwrap();
-        self.types.by_token(method, message, &|uid| state.policies().token(uid, &licence))
+        let permissions = state.policies().permissions(AGENCY, &context, |_| None, now_ms()).unwrap();
+        self.types.by_token(method, message, &|uid| state.policies().token(uid, &permissions))
     }
 
     /// Reads the person, and the changes since `revision`, from one of the agency's feeds.

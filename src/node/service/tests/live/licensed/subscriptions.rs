@@ -20,7 +20,7 @@ use super::questions::subscription;
 use super::*;
 use crate::raft::{ReadMode, ScanLimit};
 use crate::service::endpoints::feed::{Start, build};
-use crate::service::read::LicensedView;
+use crate::service::read::AuthorizedView;
 
 const NAME: &str = "Nguyễn Thị Thúy";
 const FEED: &str = "customers";
@@ -316,8 +316,9 @@ async fn snapshot_of_subscriptions_costs_the_same_in_a_larger_registry_and_they_
             .read(ReadMode::Linearizable, tokio::time::Instant::now() + TIMEOUT)
             .await
             .unwrap();
-        let view = LicensedView::of_feed(reading, Default::default(), None, Arc::default()).unwrap();
-        let (scope, mut message) = (Scope::new(feed(1_000), view.licence().clone(), now_ms).unwrap(), None);
+        let view = AuthorizedView::of_feed(reading, Default::default(), None, Arc::default()).unwrap();
+        let (scope, mut message) =
+            (Scope::new(feed(1_000), view.permissions().clone(), now_ms).unwrap(), None);
         let limit = ScanLimit { people: 1_000, bytes: 1 << 20 };
         let counts = counts::of(|| message = build(&view, &scope, limit, now_ms, "c".into(), start).ok());
         (message.unwrap(), counts.lookups + counts.scanned_rows)

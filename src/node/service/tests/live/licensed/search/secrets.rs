@@ -1,7 +1,7 @@
 //! Searches for leaks of facts that are not current values of fields. Two registries differ in one [`Secret`], and an agency that
 //! must not learn it sends the same reads and verifications to both. There are no exceptions: all responses must be equal.
 
-use dancu_domain::policy::Licence;
+use dancu_domain::policy::Permissions;
 use dancu_proto::registry::{
     HouseholdRole, MergePersons, MergePersonsRequest, PersonStatus, SetPersonStatus, SetPersonStatusRequest,
     UpdatePerson, UpdatePersonRequest,
@@ -177,8 +177,9 @@ impl Registers {
         let words =
             self.types.answer(method, answer.as_ref().ok().and_then(Option::as_deref).unwrap_or_default());
         let state = self.servers[n].node.replica().unwrap().state.view();
-        let uid =
-            |(_, token): (&str, &str)| state.policies().uid_of(token, &Licence::everything(), "").unwrap();
+        let uid = |(_, token): (&str, &str)| {
+            state.policies().uid_of(token, &Permissions::everything(), "").unwrap()
+        };
         let uids: Vec<u64> =
             words.lines().filter_map(|line| line.split_once("/resolution/token=")).map(uid).collect();
         normalized(&self.types, method, answer).map(|text| format!("{text}\ntokens of {uids:?}"))

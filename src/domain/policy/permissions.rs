@@ -1,4 +1,4 @@
-//! The permissions of a call ([`Licence`]): the fields that it may read or write, the attributes that it may verify, and the
+//! The permissions of a call ([`Permissions`]): the fields that it may read or write, the attributes that it may verify, and the
 //! operations that it may use.
 
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use dancu_proto::registry::{
 };
 
 use super::officers::DailyLimit;
-use super::{Compiled, Permissions, Uncovered};
+use super::{Compiled, Grants, Uncovered};
 use crate::fields::{Fields, Set};
 use crate::units::{self, Coverage, Unit};
 use crate::{date, matching};
@@ -33,10 +33,10 @@ pub fn is_sensitive_attribute(attribute: Attribute) -> bool {
 
 /// The permissions of one call.
 #[derive(Clone, Debug)]
-pub struct Licence {
+pub struct Permissions {
     /// The agency; `None` if callers are not authenticated.
     agency: Option<Arc<Agency>>,
-    pub(super) permits: Permissions,
+    pub(super) permits: Grants,
     /// The provinces and communes to which the agency is limited. Empty means no limit.
     units: Arc<[Address]>,
     /// The operations that need a second officer's approval.
@@ -58,12 +58,12 @@ pub struct Licence {
     uncovered: Vec<(Uncovered, Arc<Compiled>)>,
 }
 
-impl Licence {
+impl Permissions {
     /// The permissions of an unauthenticated caller on a plaintext listener, which allow everything.
     pub fn everything() -> Self {
         Self {
             agency: None,
-            permits: Permissions::ALL,
+            permits: Grants::ALL,
             units: Arc::new([]),
             approvals: Set::NONE,
             today: PartialDate::default(),
@@ -83,7 +83,7 @@ impl Licence {
             approvals: Set::NONE,
             today: date::day_in_viet_nam(now_ms),
             agency: Some(agency),
-            permits: Permissions::NONE,
+            permits: Grants::NONE,
             consenting: None,
             withheld_days: 0,
             requires_living: false,
@@ -110,7 +110,7 @@ impl Licence {
 
     /// Returns the end of a rejection message, which explains why an action is denied. `does` reports whether a policy
     /// permits the action.
-    pub(super) fn unless(&self, does: impl Fn(&Permissions) -> bool) -> Text {
+    pub(super) fn unless(&self, does: impl Fn(&Grants) -> bool) -> Text {
         let uncovered = self.uncovered.iter().filter(|(_, policy)| does(&policy.permits));
         let uncovered = uncovered.map(|(part, _)| *part);
         match uncovered.max() {
@@ -194,7 +194,7 @@ impl Licence {
         denied: fn(&'static str, Text) -> Message,
         asked: &[E],
         at: &str,
-        does: impl Fn(&Permissions, E) -> bool,
+        does: impl Fn(&Grants, E) -> bool,
     ) -> Result<(), Rejection> {
         let Some(refused) = asked.iter().copied().find(|one| !does(&self.permits, *one)) else {
             return Ok(());
@@ -474,10 +474,10 @@ mod tests {
     #[test]
     fn whole_record_needs_every_field() {
         let all = || (1..100).filter_map(|number| PersonField::try_from(number).ok());
-        assert!(Licence::everything().may_read_whole().is_ok() && all().count() > 28);
+        assert!(Permissions::everything().may_read_whole().is_ok() && all().count() > 28);
         for missing in all() {
-            let permits = Permissions { read: Fields::ALL.without(missing), ..Permissions::ALL };
-            let refused = Licence { permits, ..Licence::everything() }.may_read_whole().unwrap_err();
+            let permits = Grants { read: Fields::ALL.without(missing), ..Grants::ALL };
+            let refused = Permissions { permits, ..Permissions::everything() }.may_read_whole().unwrap_err();
             assert!(refused.detail.contains(name(missing)), "{missing:?}");
         }
     }

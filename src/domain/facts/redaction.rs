@@ -13,7 +13,7 @@ use dancu_proto::registry::{Fact, FactKind, FactSource};
 
 use super::period::end_of;
 use super::{Topic, merged_at, next_number, opening, project, revision};
-use crate::protection::Veil;
+use crate::protection::Redaction;
 
 /// The facts of one version of a record that a caller without `SEE_PROTECTED` gets.
 pub struct Visible {
@@ -24,24 +24,27 @@ pub struct Visible {
 }
 
 impl Visible {
-    /// Veils all facts of a version that was written at the given time.
+    /// Redacts all facts of a version that was written at the given time.
     ///
-    /// `of_relative` returns the veil over a relative, and is told whether the record shows the fact about them. `is_hidden_link`
+    /// `of_relative` returns the redaction of a relative, and is told whether the record shows the fact about them. `is_hidden_link`
     /// tells whether the version's link to a relative has been removed for the caller.
     ///
     /// # Errors
     /// Those of `of_relative`.
     pub fn of<E>(
         (stored, written_at_ms): (&[Fact], u64),
-        own: Veil,
-        mut of_relative: impl FnMut(u64, bool) -> Result<Veil, E>,
+        own: Redaction,
+        mut of_relative: impl FnMut(u64, bool) -> Result<Redaction, E>,
         is_hidden_link: impl Fn(u64) -> bool,
     ) -> Result<Self, E> {
         let mut visible = Self { facts: Vec::new(), positions: Vec::new() };
         for (position, fact) in stored.iter().enumerate() {
             let is_shown = project::is_shown(stored, fact);
-            let theirs =
-                if fact.other_uid == 0 { Veil::default() } else { of_relative(fact.other_uid, is_shown)? };
+            let theirs = if fact.other_uid == 0 {
+                Redaction::default()
+            } else {
+                of_relative(fact.other_uid, is_shown)?
+            };
             let seals = |revision| own.seals(revision) || theirs.seals(revision);
             let is_hidden = (own.hides_whereabouts()
                 && matches!(Topic::of(fact), Topic::Home | Topic::Stays))
@@ -64,8 +67,8 @@ impl Visible {
     }
 
     /// Applies what a writer has made of the visible facts to the stored ones. Under a protection of the whereabouts, the writer's
-    /// residences are ignored, because `command::transaction::veiled` decides on the record which of them count.
-    pub(crate) fn restore(&self, stored: &[Fact], written: &[Fact], own: Veil) -> Vec<Fact> {
+    /// residences are ignored, because `command::transaction::redacted` decides on the record which of them count.
+    pub(crate) fn restore(&self, stored: &[Fact], written: &[Fact], own: Redaction) -> Vec<Fact> {
         let mut hidden: Vec<_> =
             (0..stored.len()).filter(|position| !self.positions.contains(position)).collect();
         let topics: Vec<_> = written.iter().map(Topic::of).collect();
@@ -107,7 +110,7 @@ fn left_record_at(facts: &[Fact], fact: &Fact) -> u64 {
 }
 
 /// A visible fact without its hidden parts.
-fn stripped(mut fact: Fact, own: Veil, seals: impl Fn(u64) -> bool, written_at_ms: u64) -> Fact {
+fn stripped(mut fact: Fact, own: Redaction, seals: impl Fn(u64) -> bool, written_at_ms: u64) -> Fact {
     let is_sealed = |source: &FactSource| seals(source.revision);
     if fact.kind() == FactKind::Parentage && fact.recorded.as_ref().is_some_and(is_sealed) {
         fact.since = None;
@@ -118,7 +121,7 @@ fn stripped(mut fact: Fact, own: Veil, seals: impl Fn(u64) -> bool, written_at_m
     for source in ends.chain([&mut fact.recorded, &mut fact.corrected, &mut fact.annulled]).flatten() {
         if is_sealed(source) {
             *source = opening(written_at_ms);
-        } else if own.is_drawn() {
+        } else if own.is_active() {
             *source =
                 FactSource { agency_id: String::new(), document: String::new(), grounds: None, ..*source };
         }

@@ -1,7 +1,7 @@
 //! Enforces protections for writes. See [`crate::protection`].
 //!
-//! Every command is decided on a [`Veiled`] view, in which a writer without `SEE_PROTECTED` finds only what it could read. Its
-//! outcome, warnings and inherited values therefore cannot depend on a hidden value. [`Veiled::settle`] then puts the hidden values
+//! Every command is decided on a [`Redacted`] view, in which a writer without `SEE_PROTECTED` finds only what it could read. Its
+//! outcome, warnings and inherited values therefore cannot depend on a hidden value. [`Redacted::settle`] then puts the hidden values
 //! back into the rows to write. Such a writer can add to hidden data, but never removes any that is in force:
 //!
 //! | the write leaves the field | result |
@@ -36,12 +36,12 @@ use crate::date::{day_in_viet_nam, surely_before};
 use crate::facts;
 use crate::facts::Visible;
 use crate::level::has_current_rules;
-use crate::policy::{Licence, Policies, PolicyKey};
-use crate::protection::{Veil, inherit, ordered};
+use crate::policy::{Permissions, Policies, PolicyKey};
+use crate::protection::{Redaction, inherit, ordered};
 use crate::validate::{CONTACTS, LIST_ITEMS, PROVENANCES};
 
 /// The registry as one writer may see it.
-pub(crate) struct Veiled<'a, V> {
+pub(crate) struct Redacted<'a, V> {
     stored: &'a V,
     sees_through: bool,
     /// Whether the write replaces no hidden value. A writer who is limited to provinces has no access to such a person.
@@ -53,17 +53,17 @@ pub(crate) struct Veiled<'a, V> {
     has_met_protection: Cell<bool>,
 }
 
-impl<'a, V: View> Veiled<'a, V> {
-    pub(crate) fn new(stored: &'a V, licence: &Licence, counters: Counters) -> Self {
-        let (sees_through, time_ms) = (licence.sees_protected(), counters.time_ms);
-        let fills_only = licence.is_of_provinces();
+impl<'a, V: View> Redacted<'a, V> {
+    pub(crate) fn new(stored: &'a V, permissions: &Permissions, counters: Counters) -> Self {
+        let (sees_through, time_ms) = (permissions.sees_protected(), counters.time_ms);
+        let fills_only = permissions.is_of_provinces();
         let has_facts = has_current_rules(counters.level);
         Self { stored, sees_through, fills_only, time_ms, has_facts, has_met_protection: Cell::new(false) }
     }
 
     /// The view on which a write is decided.
     pub(crate) fn for_write(stored: &'a V, stamp: &WriteContext<'_>) -> Self {
-        let view = Self::new(stored, stamp.origin.licence, stamp.counters);
+        let view = Self::new(stored, stamp.origin.permissions, stamp.counters);
         Self { fills_only: view.fills_only || stamp.origin.context.fills_only, ..view }
     }
 
@@ -92,7 +92,9 @@ impl<'a, V: View> Veiled<'a, V> {
         for uid in version.relations.iter().map(|it| it.person_uid).filter(|uid| *uid != 0 && !is_kept(*uid))
         {
             let relative = self.surviving_record(uid)?;
-            if !is_kept(relative.uid) && Veil::of(&relative, &self.today()).seals(version.record_revision) {
+            if !is_kept(relative.uid)
+                && Redaction::of(&relative, &self.today()).seals(version.record_revision)
+            {
                 hidden.push(uid);
             }
         }
@@ -104,8 +106,8 @@ impl<'a, V: View> Veiled<'a, V> {
         Ok(row)
     }
 
-    /// The veil over a current row; `None` if the writer gets all versions of the record as they are.
-    fn veil(&self, current: &PersonRow) -> Result<Option<Veil>, V::Error> {
+    /// The redaction of a current row; `None` if the writer gets all versions of the record as they are.
+    fn redaction(&self, current: &PersonRow) -> Result<Option<Redaction>, V::Error> {
         let Some(person) = &current.person else { return Ok(None) };
         let is_marked = !person.protections.is_empty();
         self.has_met_protection.set(self.has_met_protection.get() || is_marked);
@@ -113,33 +115,36 @@ impl<'a, V: View> Veiled<'a, V> {
             return Ok(None);
         }
         if person.merged_into == 0 {
-            return Ok(is_marked.then(|| Veil::of(person, &self.today())));
+            return Ok(is_marked.then(|| Redaction::of(person, &self.today())));
         }
         let survivor = self.surviving_record(person.merged_into)?;
         let is_marked = is_marked || !survivor.protections.is_empty();
         self.has_met_protection.set(self.has_met_protection.get() || is_marked);
-        Ok(is_marked.then(|| Veil::of(&survivor, &self.today())))
+        Ok(is_marked.then(|| Redaction::of(&survivor, &self.today())))
     }
 
     /// All facts of a current row and those that the writer gets, if the writer does not get the row's facts as they are.
-    fn veiled_facts(
+    fn redacted_facts(
         &self,
         row: &PersonRow,
-        veil: Option<Veil>,
+        redaction: Option<Redaction>,
     ) -> Result<Option<(Vec<Fact>, Visible)>, V::Error> {
         let may_be_sealed = |it: &Fact| it.other_uid != 0 && (it.annulled.is_some() || !it.ends.is_empty());
-        if self.sees_through || !self.has_facts || (veil.is_none() && !row.facts.iter().any(may_be_sealed)) {
+        if self.sees_through
+            || !self.has_facts
+            || (redaction.is_none() && !row.facts.iter().any(may_be_sealed))
+        {
             return Ok(None);
         }
         // No rule tells the writer how a link that the record shows was recorded.
         let of_relative = |uid, is_shown| match is_shown {
-            true => Ok(Veil::default()),
-            false => Ok(Veil::of(&self.surviving_record(uid)?, &self.today())),
+            true => Ok(Redaction::default()),
+            false => Ok(Redaction::of(&self.surviving_record(uid)?, &self.today())),
         };
         let all = facts::of_row(row);
         let visible =
-            Visible::of((&all, row.written_at_ms), veil.unwrap_or_default(), of_relative, |_| false)?;
-        let is_veiled = veil.is_some() || visible.facts != all;
+            Visible::of((&all, row.written_at_ms), redaction.unwrap_or_default(), of_relative, |_| false)?;
+        let is_veiled = redaction.is_some() || visible.facts != all;
         self.has_met_protection.set(self.has_met_protection.get() || is_veiled);
         Ok(is_veiled.then_some((all, visible)))
     }
@@ -151,14 +156,14 @@ impl<'a, V: View> Veiled<'a, V> {
         stored: &PersonRow,
         source: &FactSource,
     ) -> Result<(), V::Error> {
-        let veil = self.veil(stored)?;
+        let redaction = self.redaction(stored)?;
         let (Some((all, visible)), Some(after), Some(before)) =
-            (self.veiled_facts(stored, veil)?, &row.person, &stored.person)
+            (self.redacted_facts(stored, redaction)?, &row.person, &stored.person)
         else {
             return Ok(());
         };
-        let restored =
-            (before.merged_into == 0).then(|| visible.restore(&all, &row.facts, veil.unwrap_or_default()));
+        let restored = (before.merged_into == 0)
+            .then(|| visible.restore(&all, &row.facts, redaction.unwrap_or_default()));
         row.facts = facts::to_store((stored, before), restored, after, source);
         // The annulment of a merge also takes back the facts that its writer could not see.
         let merge =
@@ -192,19 +197,21 @@ impl<'a, V: View> Veiled<'a, V> {
                 self.protect_newborn(after)?;
                 continue;
             };
-            let (mut earlier_home, veil, file) = (None, self.veil(stored)?, before.residence_file_no.clone());
-            if let Some(veil) = veil {
+            let (mut earlier_home, redaction, file) =
+                (None, self.redaction(stored)?, before.residence_file_no.clone());
+            if let Some(redaction) = redaction {
                 if source.write() == WriteKind::Merge {
                     // The writer cannot tell whether the duplicate's residences are later than the hidden ones.
-                    veil.hide_values(after);
-                } else if self.fills_only && veil.hides_whereabouts() {
+                    redaction.hide_values(after);
+                } else if self.fills_only && redaction.hides_whereabouts() {
                     discard_replacements(after, before);
-                } else if veil.hides_whereabouts() && is_outdated(after, &stored.facts, source) {
+                } else if redaction.hides_whereabouts() && is_outdated(after, &stored.facts, source) {
                     (after.permanent_residence, after.residence_file_no) = Default::default();
-                } else if self.has_facts && veil.hides_whereabouts() && source.write() == WriteKind::Move {
+                } else if self.has_facts && redaction.hides_whereabouts() && source.write() == WriteKind::Move
+                {
                     earlier_home = take_earlier_home(after, stored);
                 }
-                restore(after, before, veil, &self.today());
+                restore(after, before, redaction, &self.today());
             }
             if before.merged_into != 0 && after.merged_into == 0 {
                 // Nothing tells which of the two people a protection of the merged record was meant for.
@@ -219,7 +226,7 @@ impl<'a, V: View> Veiled<'a, V> {
             if let Some(home) = earlier_home {
                 facts::add_earlier_home(Arc::make_mut(row), home, source);
             }
-            if let Some(after) = row.person.as_ref().filter(|_| veil.is_some()) {
+            if let Some(after) = row.person.as_ref().filter(|_| redaction.is_some()) {
                 households.push((after.uid, file, after.residence_file_no.clone()));
             }
         }
@@ -247,7 +254,7 @@ impl<'a, V: View> Veiled<'a, V> {
     fn protect_survivor(&self, applied: &mut Applied, row: &PersonRow) -> Result<(), V::Error> {
         let Some(duplicate) = &row.person else { return Ok(()) };
         let today = self.today();
-        let is_hidden = !self.sees_through && Veil::of(duplicate, &today).hides_whereabouts();
+        let is_hidden = !self.sees_through && Redaction::of(duplicate, &today).hides_whereabouts();
         self.edit_survivor(applied, duplicate.merged_into, row, is_hidden, |survivor| {
             inherit(survivor, &duplicate.protections, &today);
             if is_hidden {
@@ -265,7 +272,7 @@ impl<'a, V: View> Veiled<'a, V> {
         revived: &PersonRow,
     ) -> Result<(), V::Error> {
         let merged_on = day_in_viet_nam(merged.written_at_ms);
-        let duplicate = merged.person.as_ref().filter(|it| Veil::of(it, &merged_on).hides_whereabouts());
+        let duplicate = merged.person.as_ref().filter(|it| Redaction::of(it, &merged_on).hides_whereabouts());
         let Some(duplicate) = duplicate else { return Ok(()) };
         let uid = duplicate.merged_into;
         let current = self.stored_record(uid)?;
@@ -274,7 +281,7 @@ impl<'a, V: View> Veiled<'a, V> {
         }
         let earlier = self.stored.version_before(uid, duplicate.record_revision)?;
         let Some(own) = earlier.as_ref().and_then(|row| row.person.as_ref()) else { return Ok(()) };
-        let is_hidden = !self.sees_through && Veil::of(&current, &self.today()).hides_whereabouts();
+        let is_hidden = !self.sees_through && Redaction::of(&current, &self.today()).hides_whereabouts();
         self.edit_survivor(applied, uid, revived, is_hidden, |survivor| take_back(survivor, duplicate, own))
     }
 
@@ -348,13 +355,13 @@ fn discard_replacements(after: &mut Person, stored: &Person) {
     }
 }
 
-/// Puts the values that `veil` hid of `stored` back into a record that was written without them.
-fn restore(after: &mut Person, stored: &Person, veil: Veil, today: &PartialDate) {
+/// Puts the values that `redaction` hid of `stored` back into a record that was written without them.
+fn restore(after: &mut Person, stored: &Person, redaction: Redaction, today: &PartialDate) {
     after.protections.clone_from(&stored.protections);
-    if veil.is_drawn() {
+    if redaction.is_active() {
         after.provenance = joined(&stored.provenance, &after.provenance, PROVENANCES, |_| true);
     }
-    if !veil.hides_whereabouts() {
+    if !redaction.hides_whereabouts() {
         return;
     }
     if after.residence_file_no.is_empty() && !after.is_dead() && after.merged_into == 0 {
@@ -474,22 +481,22 @@ fn reindex(effects: &mut Vec<Effect>, person: u64, old: String, new: String) {
 }
 
 /// A row without its hidden values. Its author stays, because rules only compare it with the writer.
-fn without_hidden(mut row: Arc<PersonRow>, veil: Veil) -> Arc<PersonRow> {
-    Arc::make_mut(&mut row).person.iter_mut().for_each(|person| veil.hide_values(person));
+fn without_hidden(mut row: Arc<PersonRow>, redaction: Redaction) -> Arc<PersonRow> {
+    Arc::make_mut(&mut row).person.iter_mut().for_each(|person| redaction.hide_values(person));
     row
 }
 
-impl<V: View> View for Veiled<'_, V> {
+impl<V: View> View for Redacted<'_, V> {
     type Error = V::Error;
 
     fn person(&self, uid: u64) -> Result<Option<Arc<PersonRow>>, V::Error> {
         let Some(row) = self.stored.person(uid)? else { return Ok(None) };
-        let (veil, mut row) = (self.veil(&row)?, row);
-        if let Some((_, visible)) = self.veiled_facts(&row, veil)? {
+        let (redaction, mut row) = (self.redaction(&row)?, row);
+        if let Some((_, visible)) = self.redacted_facts(&row, redaction)? {
             Arc::make_mut(&mut row).facts = visible.facts;
         }
-        Ok(Some(match veil {
-            Some(veil) => without_hidden(row, veil),
+        Ok(Some(match redaction {
+            Some(redaction) => without_hidden(row, redaction),
             None => row,
         }))
     }
@@ -498,8 +505,8 @@ impl<V: View> View for Veiled<'_, V> {
         let Some(row) = self.stored.version_before(uid, revision)? else { return Ok(None) };
         let row = self.without_sealed_links(row)?;
         let current = self.stored.person(uid)?.unwrap_or_default();
-        Ok(match self.veil(&current)? {
-            Some(veil) => (!veil.seals(revision_of(&row))).then(|| without_hidden(row, veil)),
+        Ok(match self.redaction(&current)? {
+            Some(redaction) => (!redaction.seals(revision_of(&row))).then(|| without_hidden(row, redaction)),
             None => Some(row),
         })
     }
@@ -511,7 +518,7 @@ impl<V: View> View for Veiled<'_, V> {
         let mut visible = Vec::new();
         for uid in self.stored.holders(alias, usize::MAX)? {
             let row = self.stored.person(uid)?.unwrap_or_default();
-            if visible.len() < limit && !self.veil(&row)?.is_some_and(Veil::hides_whereabouts) {
+            if visible.len() < limit && !self.redaction(&row)?.is_some_and(Redaction::hides_whereabouts) {
                 visible.push(uid);
             }
         }

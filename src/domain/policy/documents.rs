@@ -1,4 +1,4 @@
-//! Permissions by document type (`papers` in the code). For example, permission to read driving licenses does not extend to
+//! Permissions by document type. For example, permission to read driving licenses does not extend to
 //! health certificates.
 //!
 //! Each policy lists document types, and all of its permissions apply to those types. If an agency has several policies, one
@@ -13,13 +13,16 @@ use dancu_proto::registry::{
     Rejection,
 };
 
-use super::Licence;
-use super::licence::name;
+use super::Permissions;
+use super::permissions::name;
 use crate::fields::Set;
 
 /// Documents with health data (law 91/2025/QH15, decree 356/2025).
-pub const SENSITIVE_PAPERS: [CredentialType; 3] =
+pub const SENSITIVE_DOCUMENTS: [CredentialType; 3] =
     [CredentialType::Vaccination, CredentialType::HealthCertificate, CredentialType::MedicalTest];
+
+/// Deprecated: use [`SENSITIVE_DOCUMENTS`].
+pub use SENSITIVE_DOCUMENTS as SENSITIVE_PAPERS;
 
 /// A set of document types.
 type Kinds = Set<CredentialType>;
@@ -29,13 +32,13 @@ fn kinds_of(policy: &AccessPolicy) -> Kinds {
     match (policy.papers.is_empty(), policy.sensitive) {
         (false, _) => policy.papers().collect(),
         (true, true) => Kinds::ALL,
-        (true, false) => SENSITIVE_PAPERS.into_iter().fold(Kinds::ALL, Kinds::without),
+        (true, false) => SENSITIVE_DOCUMENTS.into_iter().fold(Kinds::ALL, Kinds::without),
     }
 }
 
 /// The permitted document types for each kind of access.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Papers {
+pub(super) struct DocumentGrants {
     read: Kinds,
     check: Kinds,
     change: Kinds,
@@ -43,7 +46,7 @@ pub(super) struct Papers {
     name: Kinds,
 }
 
-impl Papers {
+impl DocumentGrants {
     pub const ALL: Self = Self { read: Kinds::ALL, check: Kinds::ALL, change: Kinds::ALL, name: Kinds::ALL };
     pub const NONE: Self =
         Self { read: Kinds::NONE, check: Kinds::NONE, change: Kinds::NONE, name: Kinds::NONE };
@@ -72,13 +75,13 @@ impl Papers {
     }
 }
 
-impl Licence {
+impl Permissions {
     /// Removes the documents and uids that the caller may not see from a record.
     #[must_use]
     pub fn visible(&self, mut person: Person) -> Person {
         person
             .credentials
-            .retain(|paper: &Credential| self.permits.papers.read.contains_number(paper.r#type));
+            .retain(|document: &Credential| self.permits.documents.read.contains_number(document.r#type));
         let relatives = person.relations.iter_mut().map(|relative| &mut relative.person_uid);
         for number in relatives.chain([&mut person.uid, &mut person.record_revision]) {
             *number = self.known(*number);
@@ -89,16 +92,19 @@ impl Licence {
     /// Whether the documents that the caller may see differ between two versions of a record.
     pub fn shows_change(&self, before: &Person, after: &Person) -> bool {
         let [before, after] = [before, after].map(|person| {
-            person.credentials.iter().filter(|paper| self.permits.papers.read.contains_number(paper.r#type))
+            person
+                .credentials
+                .iter()
+                .filter(|document| self.permits.documents.read.contains_number(document.r#type))
         });
         !before.eq(after)
     }
 
     /// The readable document types, as a bit mask. A feed consumer must start over when this changes.
-    pub fn visible_papers(&self) -> u64 {
+    pub fn visible_documents(&self) -> u64 {
         // Positions that consumers saved before MEDICAL_TEST existed have its bit set in "all types but the sensitive ones".
         // Inverting that bit in such open-ended sets keeps those positions valid.
-        let bits = self.permits.papers.read.bits();
+        let bits = self.permits.documents.read.bits();
         let is_open_ended = bits >> 63 == 1 && bits != u64::MAX;
         if is_open_ended { bits ^ Kinds::NONE.with(CredentialType::MedicalTest).bits() } else { bits }
     }
@@ -108,7 +114,7 @@ impl Licence {
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED`.
     pub fn may_check(&self, kind: i32, at: &str) -> Result<(), Rejection> {
-        self.covers_paper(|papers| papers.check, kind, at)
+        self.covers_document(|documents| documents.check, kind, at)
     }
 
     /// Checks that a document of this type may be issued or changed.
@@ -116,7 +122,7 @@ impl Licence {
     /// # Errors
     /// `ATTRIBUTE_NOT_PERMITTED`.
     pub(super) fn may_change(&self, kind: i32, at: &str) -> Result<(), Rejection> {
-        self.covers_paper(|papers| papers.change, kind, at)
+        self.covers_document(|documents| documents.change, kind, at)
     }
 
     /// Checks that the caller may identify a person by this key. A lookup by document number reveals that someone holds the
@@ -126,7 +132,9 @@ impl Licence {
     /// `ATTRIBUTE_NOT_PERMITTED`.
     pub fn may_name(&self, key: &PersonKey, at: &str) -> Result<(), Rejection> {
         match &key.key {
-            Some(Key::Credential(paper)) => self.covers_paper(|papers| papers.name, paper.r#type, at),
+            Some(Key::Credential(document)) => {
+                self.covers_document(|documents| documents.name, document.r#type, at)
+            }
             Some(Key::PersonUid(_)) if !self.knows_uids() => {
                 let detail = api::TOKEN_UID_NOT_ALLOWED;
                 Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
@@ -137,17 +145,33 @@ impl Licence {
 
     /// Extends the permissions to all document types, which is how all nodes decide in cluster versions 0 and 1.
     #[must_use]
-    pub fn of_all_papers(mut self) -> Self {
-        self.permits.papers = Papers::ALL;
+    pub fn with_all_documents(mut self) -> Self {
+        self.permits.documents = DocumentGrants::ALL;
         self
     }
 
-    fn covers_paper(&self, kinds: fn(&Papers) -> Kinds, kind: i32, at: &str) -> Result<(), Rejection> {
-        if kinds(&self.permits.papers).contains_number(kind) {
+    #[deprecated(note = "use `visible_documents`")]
+    pub fn visible_papers(&self) -> u64 {
+        self.visible_documents()
+    }
+
+    #[deprecated(note = "use `with_all_documents`")]
+    #[must_use]
+    pub fn of_all_papers(self) -> Self {
+        self.with_all_documents()
+    }
+
+    fn covers_document(
+        &self,
+        kinds: fn(&DocumentGrants) -> Kinds,
+        kind: i32,
+        at: &str,
+    ) -> Result<(), Rejection> {
+        if kinds(&self.permits.documents).contains_number(kind) {
             return Ok(());
         }
         let name = name(CredentialType::try_from(kind).unwrap_or_default());
-        let unless = self.unless(|permits| kinds(&permits.papers).contains_number(kind));
+        let unless = self.unless(|permits| kinds(&permits.documents).contains_number(kind));
         let detail = api::DeniedCredentialType { credential_type: name, cause: unless };
         Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
     }
@@ -159,10 +183,10 @@ mod tests {
 
     use super::*;
 
-    fn reader(sensitive: bool, papers: &[CredentialType]) -> Papers {
-        let papers = papers.iter().map(|kind| (*kind).into()).collect();
+    fn reader(sensitive: bool, documents: &[CredentialType]) -> DocumentGrants {
+        let papers = documents.iter().map(|kind| (*kind).into()).collect();
         let read = vec![PersonField::Credentials.into()];
-        Papers::of(&AccessPolicy { sensitive, papers, read, ..AccessPolicy::default() })
+        DocumentGrants::of(&AccessPolicy { sensitive, papers, read, ..AccessPolicy::default() })
     }
 
     #[test]
@@ -175,10 +199,10 @@ mod tests {
 
     #[test]
     fn feed_positions_survive_the_new_sensitive_type() {
-        let mask = |papers| {
-            let mut licence = Licence::everything();
-            licence.permits.papers = papers;
-            licence.visible_papers()
+        let mask = |documents| {
+            let mut permissions = Permissions::everything();
+            permissions.permits.documents = documents;
+            permissions.visible_documents()
         };
         let released = Kinds::ALL.without(Vaccination).without(HealthCertificate).bits();
         assert_eq!(mask(reader(false, &[])), released);
