@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::change::Change;
 use super::groups::layout;
 use super::kind::{Kind, Part, Rule, Values};
-use super::kinds::KINDS;
+use super::kinds::{KINDS, KindId};
 use super::values::{COMMUNE, Input, PARTY, TYPED};
 use crate::m;
 
@@ -107,6 +107,10 @@ impl Form {
         self.of
     }
 
+    pub fn id(&self) -> KindId {
+        self.of.id
+    }
+
     pub fn field(&self, name: &str) -> Option<&Field> {
         self.fields.iter().find(|field| field.name == name)
     }
@@ -114,7 +118,7 @@ impl Form {
     /// The fields in groups, each with its legend.
     pub fn groups(&self) -> Vec<(Text, Vec<&Field>)> {
         let fields = |names: &[&str]| names.iter().filter_map(|name| self.field(name)).collect();
-        layout(&self.kind).iter().map(|(legend, names)| (*legend, fields(names))).collect()
+        layout(self.id()).iter().map(|(legend, names)| (*legend, fields(names))).collect()
     }
 
     /// Parses the entries, in their order, and skips those that are empty or invalid.

@@ -2,6 +2,7 @@
 
 use dancu_ui::language::Text;
 
+use crate::kinds::KindId as K;
 use crate::m;
 
 /// A group's legend and the names of its fields.
@@ -13,54 +14,53 @@ const COUPLE: Layout = (m::GROUP_COUPLE, &["one", "other"]);
 const RETURN: Layout = (m::GROUP_HOUSEHOLD, &["role", "stays-out"]);
 
 /// The groups of a kind of event, in the order of the form.
-pub fn layout(kind: &str) -> &'static [Layout] {
+pub fn layout(kind: K) -> &'static [Layout] {
     match kind {
-        "birth" => &[
+        K::Birth => &[
             (m::GROUP_CHILD, &["name", "born", "gender", "birthplace"]),
             (m::GROUP_PARENTS, &["mother", "father"]),
             (m::GROUP_INHERITED, &["nationality", "home", "ethnicity", "origin"]),
             (m::GROUP_REGISTRATION, &["place", "document"]),
         ],
-        "death" => &[PERSON, (m::GROUP_REGISTRATION, &["on", "missing", "document", "fact"])],
-        "marriage" => &[
+        K::Death => &[PERSON, (m::GROUP_REGISTRATION, &["on", "missing", "document", "fact"])],
+        K::Marriage => &[
             (m::GROUP_COUPLE, &["one", "other", "unregistered", "nationality"]),
             (m::GROUP_REGISTRATION, &["on", "document", "fact"]),
         ],
-        "widow" => &[PERSON, (m::GROUP_REGISTRATION, &["on", "document", "fact"])],
-        "divorce" => &[COUPLE, (m::GROUP_REGISTRATION, &["on", "document", "fact"])],
-        "adoption" => &[
+        K::Widow => &[PERSON, (m::GROUP_REGISTRATION, &["on", "document", "fact"])],
+        K::Divorce => &[COUPLE, (m::GROUP_REGISTRATION, &["on", "document", "fact"])],
+        K::Adoption => &[
             (m::GROUP_CHILD, &["child", "name"]),
             (m::GROUP_PARENTS, &["mother", "father"]),
             (m::GROUP_SOURCE, &["since", "document"]),
         ],
-        "move" => &[
+        K::Move => &[
             (m::GROUP_MOVERS, &["id", "role"]),
             (m::GROUP_RESIDENCE, &["to", "kind", "since", "until", "household"]),
             (m::GROUP_SOURCE, &["document", "fact"]),
         ],
-        "correct" => &[
+        K::Correct => &[
             PERSON,
             (m::GROUP_NEW_VALUES, &["name", "gender", "born"]),
             (m::GROUP_REGISTRATION, &["place", "document"]),
         ],
-        "number" => &[PERSON, (m::GROUP_REGISTRATION, &["place"])],
-        "contact" => &[PERSON, (m::GROUP_NEW_VALUES, &["phone", "email"])],
-        "merge" => &[(m::GROUP_RECORDS, &["keep", "duplicate"])],
-        "annul-death" => &[(m::GROUP_PERSON, &["id", "missing"]), GROUNDS, RETURN],
-        "recognize" => &[
+        K::Number => &[PERSON, (m::GROUP_REGISTRATION, &["place"])],
+        K::Contact => &[PERSON, (m::GROUP_NEW_VALUES, &["phone", "email"])],
+        K::Merge => &[(m::GROUP_RECORDS, &["keep", "duplicate"])],
+        K::AnnulDeath => &[(m::GROUP_PERSON, &["id", "missing"]), GROUNDS, RETURN],
+        K::Recognize => &[
             (m::GROUP_CHILD, &["child"]),
             (m::GROUP_PARENTS, &["mother", "father"]),
             (m::GROUP_REGISTRATION, &["on", "document"]),
         ],
-        "nationality" => &[PERSON, (m::GROUP_REGISTRATION, &["nationality", "on", "document", "fact"])],
-        "deregister" => &[PERSON, (m::GROUP_REGISTRATION, &["on", "reason", "decision", "fact"])],
-        "annul-marriage" | "annul-divorce" => &[COUPLE, GROUNDS],
-        "annul-move" => &[(m::GROUP_PERSON, &["id", "temporary"]), GROUNDS, RETURN],
-        "annul-parent" => &[(m::GROUP_CHILD, &["child"]), (m::GROUP_PARENTS, &["mother", "father"]), GROUNDS],
-        "annul-fact" => &[(m::GROUP_PERSON, &["id", "kind", "number"]), GROUNDS, RETURN],
-        "annul-merge" => &[(m::GROUP_RECORDS, &["duplicate"]), GROUNDS, RETURN],
-        "revive-number" => &[(m::GROUP_PERSON, &["number", "replace"]), GROUNDS],
-        _ => &[],
+        K::Nationality => &[PERSON, (m::GROUP_REGISTRATION, &["nationality", "on", "document", "fact"])],
+        K::Deregister => &[PERSON, (m::GROUP_REGISTRATION, &["on", "reason", "decision", "fact"])],
+        K::AnnulMarriage | K::AnnulDivorce => &[COUPLE, GROUNDS],
+        K::AnnulMove => &[(m::GROUP_PERSON, &["id", "temporary"]), GROUNDS, RETURN],
+        K::AnnulParent => &[(m::GROUP_CHILD, &["child"]), (m::GROUP_PARENTS, &["mother", "father"]), GROUNDS],
+        K::AnnulFact => &[(m::GROUP_PERSON, &["id", "kind", "number"]), GROUNDS, RETURN],
+        K::AnnulMerge => &[(m::GROUP_RECORDS, &["duplicate"]), GROUNDS, RETURN],
+        K::ReviveNumber => &[(m::GROUP_PERSON, &["number", "replace"]), GROUNDS],
     }
 }
 
@@ -73,7 +73,7 @@ mod tests {
     fn every_field_is_in_exactly_one_group() {
         for kind in KINDS {
             let mut grouped: Vec<&str> =
-                layout(kind.name).iter().flat_map(|(_, names)| *names).copied().collect();
+                layout(kind.id).iter().flat_map(|(_, names)| *names).copied().collect();
             let mut parts: Vec<&str> = kind.parts.iter().map(|part| part.name).collect();
             grouped.sort_unstable();
             parts.sort_unstable();

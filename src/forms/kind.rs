@@ -10,11 +10,13 @@ use dancu_ui::language::{Message, Text};
 use serde_json::{Value, json};
 
 use super::change::Change;
+use super::kinds::KindId;
 use super::values::{As, COMMUNE, PARTY, TYPED};
 use crate::m;
 
 /// The definition of one kind of life event or other change of records.
 pub struct Kind {
+    pub id: KindId,
     /// Its name on the command line.
     pub name: &'static str,
     /// Its description, which is used as the command's help and the form's title.
@@ -156,10 +158,10 @@ impl Kind {
     /// If the values conflict.
     pub fn change(&self, values: &Values) -> Result<Change, Conflict> {
         let count = |name: &str| values.iter().filter(|(part, _)| part.name == name).count();
-        if self.name == "move" && ![0, count("id")].contains(&count("role")) {
+        if self.id == KindId::Move && ![0, count("id")].contains(&count("role")) {
             return Err(Conflict { part: "role", message: m::CONFLICT_MISSING_ROLE.into() });
         }
-        if self.name == "marriage" && count("one") + count("other") + count("unregistered") != 2 {
+        if self.id == KindId::Marriage && count("one") + count("other") + count("unregistered") != 2 {
             return Err(Conflict { part: "unregistered", message: m::CONFLICT_PARTNERS.into() });
         }
         let (mut change, mut parties) = (json!({}), 0);
@@ -181,7 +183,7 @@ impl Kind {
             } else if typed.is_some() {
                 return Err(Conflict { part: part.name, message: m::CONFLICT_NUMBER_ONLY.into() });
             }
-            if let Some(commune) = commune.filter(|_| self.name == "birth") {
+            if let Some(commune) = commune.filter(|_| self.id == KindId::Birth) {
                 *FieldPath::new(&format!("{}.child.birth_registration_place", self.place))
                     .slot(&mut change) = commune;
             }
@@ -195,11 +197,11 @@ impl Kind {
 
     /// The fields that the name of a kind implies, for the kinds that annul a fact.
     fn implied(&self, is_temporary: bool) -> Vec<(&'static str, Value)> {
-        match self.name {
-            "annul-divorce" => vec![("kind", json!("marriage")), ("divorce", json!(true))],
-            "annul-move" if is_temporary => vec![("kind", json!("temporary_residence"))],
-            "annul-move" => vec![("kind", json!("permanent_residence"))],
-            "annul-parent" => vec![("kind", json!("parentage"))],
+        match self.id {
+            KindId::AnnulDivorce => vec![("kind", json!("marriage")), ("divorce", json!(true))],
+            KindId::AnnulMove if is_temporary => vec![("kind", json!("temporary_residence"))],
+            KindId::AnnulMove => vec![("kind", json!("permanent_residence"))],
+            KindId::AnnulParent => vec![("kind", json!("parentage"))],
             _ => Vec::new(),
         }
     }

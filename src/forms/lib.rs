@@ -16,6 +16,7 @@ pub mod values;
 pub use self::change::{Change, cannot_check};
 pub use self::form::{Field, Form, Mistake, Stated, for_forms};
 pub use self::inherited::Inherited;
+pub use self::kinds::KindId;
 pub use self::values::Input;
 
 /// The messages of this crate, generated from `locales/`.

@@ -29,6 +29,8 @@ pub struct EventKind {
     pub is_correctable: bool,
     /// Whether it is one act of several people, of whom only one needs to live in the writer's area.
     pub is_joint: bool,
+    /// Whether the audit trail records it as being about both of the people that it names, not only the first.
+    pub is_mutual: bool,
     /// Whether it annuls an act that the writer may have registered for someone who lives elsewhere.
     pub annuls_act: bool,
     /// The fields on which a rejection can depend. A writer learns the reason only if it may read them all.

@@ -17,6 +17,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: false,
         is_joint: true,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: &[
             F::BirthName,
@@ -49,6 +50,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
+        is_mutual: false,
         annuls_act: false,
         // A death is checked against later marriages, children and documents. It also changes the record
         // of a spouse, who may be identified only by a document.
@@ -78,6 +80,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: true,
+        is_mutual: true,
         annuls_act: false,
         // The name matters because a spouse stated by a document does not prevent a marriage to that
         // same person.
@@ -111,6 +114,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: true,
+        is_mutual: true,
         annuls_act: false,
         rejection_fields: &[
             F::BirthName,
@@ -130,6 +134,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: &[
             F::BirthName,
@@ -149,6 +154,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: &[
             F::PhysicalStatus,
@@ -199,6 +205,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: &[
             F::BirthDate,
@@ -227,6 +234,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: false,
         is_joint: false,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: &[
             F::BirthName,
@@ -248,6 +256,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: false,
         is_joint: true,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations],
         warnings: &[
@@ -271,6 +280,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: false,
         is_joint: true,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations],
         warnings: &[
@@ -291,6 +301,7 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: &[F::BirthDate, F::PhysicalStatus, F::Nationalities],
         warnings: &[
@@ -311,6 +322,7 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: false,
+        is_mutual: false,
         annuls_act: true,
         rejection_fields: FIELDS_READ_BY_RULES,
         warnings: &[D::LaterMarriage],
@@ -323,6 +335,7 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: true,
+        is_mutual: true,
         annuls_act: true,
         rejection_fields: FIELDS_READ_BY_RULES,
         warnings: &[],
@@ -335,6 +348,7 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: false,
+        is_mutual: true,
         annuls_act: false,
         rejection_fields: FIELDS_READ_BY_RULES,
         warnings: &[D::LaterChanges, D::LaterDeath],
@@ -348,6 +362,7 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: false,
+        is_mutual: false,
         annuls_act: false,
         rejection_fields: PERSONAL_ID_FIELDS,
         warnings: &[],
@@ -361,6 +376,7 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: true,
+        is_mutual: false,
         annuls_act: true,
         rejection_fields: FIELDS_READ_BY_RULES,
         warnings: &[],

@@ -80,6 +80,7 @@ impl Trail {
         }
         let (kind, subject) = (kind_of(write, applied), applied.written.person_uid);
         let protection = if let Some(Kind::SetProtection(set)) = &write.write { set.kind } else { 0 };
+        let is_mutual = EventKind::of_write(write).map_or(kind == WriteKind::Merge, |event| event.is_mutual);
         let action = action_of(write).into();
         let unchanged = AppliedWrite { kind: kind.into(), protection, action, ..AppliedWrite::default() };
         let first = self.persons.len();
@@ -91,7 +92,7 @@ impl Trail {
                 kind: kind.into(),
                 fields: changed_fields(previous.as_deref(), row),
                 revision: revision_of(row),
-                indirect: uid != subject && !is_mutual(kind),
+                indirect: uid != subject && !is_mutual,
                 protection,
                 action,
             };
@@ -229,12 +230,6 @@ fn changed_fields(before: Option<&PersonRow>, after: &PersonRow) -> Vec<i32> {
         .filter(|field| past.contains(field) || access::differs(**field, before, after))
         .map(|field| *field as i32)
         .collect()
-}
-
-/// True if a write of this kind is about both of the people that it names.
-fn is_mutual(kind: WriteKind) -> bool {
-    use WriteKind::{AnnulMarriage, AnnulMerge, Divorce, Marriage, Merge};
-    matches!(kind, Marriage | Divorce | AnnulMarriage | Merge | AnnulMerge)
 }
 
 fn kind_of(write: &Write, applied: &Applied) -> WriteKind {

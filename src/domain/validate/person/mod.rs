@@ -15,7 +15,7 @@ mod traits;
 
 use dancu_messages::api;
 use dancu_proto::registry::{
-    ErrorReason, Gender, PartialDate, Person, PersonField, PersonName, PersonStatus, PhysicalStatus,
+    ErrorReason, Gender, PartialDate, Person, PersonField as F, PersonName, PersonStatus, PhysicalStatus,
     PhysicalStatusKind,
 };
 use prost::Message;
@@ -42,6 +42,34 @@ const FIRST_LOG_MS: u64 = 1_735_689_600_000;
 /// A day, in milliseconds.
 const DAY_MS: u64 = 86_400_000;
 
+// The fields that each check reads. A test requires every field to be in one of these lists.
+const NAMES_FIELDS: &[F] = &[F::BirthName, F::OtherNames];
+const NUMBERS_FIELDS: &[F] =
+    &[F::BirthDate, F::Gender, F::PersonalId, F::CancelledPersonalIds, F::OldIdNumbers, F::PhysicalStatus];
+const NATIONALITIES_FIELDS: &[F] = &[F::Nationalities];
+const ADDRESSES_FIELDS: &[F] = &[
+    F::BirthPlace,
+    F::BirthRegistrationPlace,
+    F::PlaceOfOrigin,
+    F::PermanentResidence,
+    F::CurrentResidence,
+    F::TemporaryResidences,
+    F::Absence,
+];
+const RESIDENCE_SINCE_FIELDS: &[F] = &[F::PermanentResidence];
+const FAMILY_FIELDS: &[F] =
+    &[F::Relations, F::MaritalStatus, F::ResidenceFileNo, F::HouseholdRole, F::PhysicalStatus];
+const TRAITS_FIELDS: &[F] = &[
+    F::Ethnicity,
+    F::EthnicityName,
+    F::Religion,
+    F::BloodType,
+    F::PhoneNumbers,
+    F::EmailAddresses,
+    F::Extensions,
+];
+const DOCUMENTS_FIELDS: &[F] = &[F::Credentials, F::EidAccount];
+
 /// Validates a whole record before it is stored, ignoring `uid` and `record_revision`. `prefix` is the record's path in the
 /// request, usually "person". Fields that callers may not write are checked elsewhere, so links and merged records pass here.
 pub fn person(person: &Person, prefix: &str) -> Checked {
@@ -52,41 +80,31 @@ pub fn person(person: &Person, prefix: &str) -> Checked {
 /// they were stored. `level` is the cluster version under which the command is decided.
 pub(crate) fn person_after(changed: Fields, person: &Person, prefix: &str, level: u32) -> Checked {
     let p = person;
-    /// Whether any of these fields differs, or there was no earlier record.
-    macro_rules! changed {
-        ($($field:ident),+) => { $(changed.has(PersonField::$field))||+ };
-    }
-    if changed!(BirthName, OtherNames) {
+    let has_changed = |fields: &[F]| fields.iter().any(|field| changed.has(*field));
+
+    if has_changed(NAMES_FIELDS) {
         birth_name(p.birth_name.as_ref(), &at(prefix, "birth_name"), level)?;
         other_names(&p.other_names, &at(prefix, "other_names"))?;
     }
-    if changed!(BirthDate, Gender, PersonalId, CancelledPersonalIds, OldIdNumbers, PhysicalStatus) {
+    if has_changed(NUMBERS_FIELDS) {
         numbers(p, prefix)?;
     }
-    if changed!(Nationalities) {
+    if has_changed(NATIONALITIES_FIELDS) {
         nationalities(&p.nationalities, &at(prefix, "nationalities"), level)?;
     }
-    if changed!(
-        BirthPlace,
-        BirthRegistrationPlace,
-        PlaceOfOrigin,
-        PermanentResidence,
-        CurrentResidence,
-        TemporaryResidences,
-        Absence
-    ) {
+    if has_changed(ADDRESSES_FIELDS) {
         address::residences(p, prefix)?;
     }
-    if changed!(PermanentResidence) || changed.contains_number(RESIDENCE_SINCE_NUMBER) {
+    if has_changed(RESIDENCE_SINCE_FIELDS) || changed.contains_number(RESIDENCE_SINCE_NUMBER) {
         address::residence_since(p, prefix, level)?;
     }
-    if changed!(Relations, MaritalStatus, ResidenceFileNo, HouseholdRole, PhysicalStatus) {
+    if has_changed(FAMILY_FIELDS) {
         family::family(p, prefix, level)?;
     }
-    if changed!(Ethnicity, EthnicityName, Religion, BloodType, PhoneNumbers, EmailAddresses, Extensions) {
+    if has_changed(TRAITS_FIELDS) {
         traits::traits(p, prefix)?;
     }
-    if changed!(Credentials, EidAccount) || changed.contains_number(PROVENANCE_NUMBER) {
+    if has_changed(DOCUMENTS_FIELDS) || changed.contains_number(PROVENANCE_NUMBER) {
         papers::papers(p, prefix, level)?;
     }
     super::protection::all(&p.protections, || at(prefix, "protections"))?;
@@ -264,4 +282,22 @@ fn person_status(person: &Person, prefix: &str) -> Checked {
         return refuse(ErrorReason::FieldInvalid, &field, api::RECORD_MERGED_INTO_MISMATCH);
     }
     Ok(())
+}
+
+#[test]
+fn change_of_any_field_is_validated() {
+    let checked = [
+        NAMES_FIELDS,
+        NUMBERS_FIELDS,
+        NATIONALITIES_FIELDS,
+        ADDRESSES_FIELDS,
+        RESIDENCE_SINCE_FIELDS,
+        FAMILY_FIELDS,
+        TRAITS_FIELDS,
+        DOCUMENTS_FIELDS,
+    ]
+    .concat();
+    for field in (1..64).filter_map(|number| F::try_from(number).ok()) {
+        assert!(checked.contains(&field), "add {field:?} to the fields of the check that validates it");
+    }
 }

@@ -5,7 +5,7 @@
 
 use dancu_domain::date::{surely_before, years_after};
 use dancu_domain::law::{ADOPTED_BY_KIN_UNDER, MAN_MARRIES, WOMAN_MARRIES};
-use dancu_forms::Form;
+use dancu_forms::{Form, KindId as K};
 use dancu_proto::registry::{
     ChangeRequest, Gender, KeyResolution, MaritalStatus, PartialDate, Person, PersonField, PersonStatus,
     RelatedPerson, RelationKind, Standing,
@@ -20,7 +20,7 @@ use crate::pages::register::context::Context;
 use crate::pages::register::people::{self, People};
 
 /// Frequent events. The others are in a collapsed section below them.
-const DAILY: [&str; 7] = ["birth", "death", "marriage", "divorce", "adoption", "move", "correct"];
+const DAILY: [K; 7] = [K::Birth, K::Death, K::Marriage, K::Divorce, K::Adoption, K::Move, K::Correct];
 
 /// The age below which the registry doubts that a person is a parent, in years.
 const MIN_PARENT_AGE: u32 = 12;
@@ -74,16 +74,16 @@ pub fn of(subject: &Subject<'_>, context: &Context, seen: u64) -> Markup {
 /// The buttons for the events that can answer a report. Those that change the reported fields come first.
 pub fn to_correct(subject: &Subject<'_>, context: &Context, seen: u64, report: &ChangeRequest) -> Markup {
     use PersonField as F;
-    let kinds = |field| -> &[&str] {
+    let kinds = |field| -> &[K] {
         match field {
-            F::BirthName | F::BirthDate | F::Gender => &["correct"],
-            F::PersonalId => &["number", "revive-number", "merge"],
-            F::PermanentResidence | F::TemporaryResidences | F::CurrentResidence => &["move", "annul-move"],
-            F::PhysicalStatus => &["death", "annul-death"],
-            F::MaritalStatus => &["marriage", "divorce", "annul-marriage", "annul-divorce"],
-            F::Relations => &["recognize", "annul-parent"],
-            F::Nationalities => &["nationality"],
-            F::PhoneNumbers | F::EmailAddresses => &["contact"],
+            F::BirthName | F::BirthDate | F::Gender => &[K::Correct],
+            F::PersonalId => &[K::Number, K::ReviveNumber, K::Merge],
+            F::PermanentResidence | F::TemporaryResidences | F::CurrentResidence => &[K::Move, K::AnnulMove],
+            F::PhysicalStatus => &[K::Death, K::AnnulDeath],
+            F::MaritalStatus => &[K::Marriage, K::Divorce, K::AnnulMarriage, K::AnnulDivorce],
+            F::Relations => &[K::Recognize, K::AnnulParent],
+            F::Nationalities => &[K::Nationality],
+            F::PhoneNumbers | F::EmailAddresses => &[K::Contact],
             _ => &[],
         }
     };
@@ -97,9 +97,9 @@ pub fn to_correct(subject: &Subject<'_>, context: &Context, seen: u64, report: &
 }
 
 /// The buttons of the `first` kinds, and the others in a collapsed section with the title `rest`.
-fn grouped(context: &Context, offers: Vec<Offer>, first: &[&str], rest: Text) -> Markup {
+fn grouped(context: &Context, offers: Vec<Offer>, first: &[K], rest: Text) -> Markup {
     let (usual, others): (Vec<_>, Vec<_>) =
-        offers.into_iter().partition(|(_, form)| first.contains(&form.kind.as_str()));
+        offers.into_iter().partition(|(_, form)| first.contains(&form.id()));
     let buttons = |forms: &[Offer]| {
         html! {
             div.actions {
@@ -125,14 +125,14 @@ impl Subject<'_> {
     /// The forms of the events that can happen to this person, each also filled in with `shared`.
     fn offers(&self, context: &Context, shared: &[(&'static str, String)]) -> Vec<Offer> {
         let offer = |form: Form| {
-            let entries = self.entries(&form.kind).filter(|_| self.fits(&form.kind))?;
+            let entries = self.entries(form.id()).filter(|_| self.fits(form.id()))?;
             Some(([&entries, shared].concat(), form))
         };
         permitted(context).filter_map(offer).collect()
     }
 
     /// Whether an event can happen to this person today, judging by the record.
-    fn fits(&self, kind: &str) -> bool {
+    fn fits(&self, kind: K) -> bool {
         let person = self.person;
         let is_dead = self.standing == Standing::Deceased;
         let is_present = !is_dead && self.standing != Standing::Missing;
@@ -143,22 +143,22 @@ impl Subject<'_> {
         };
         let marriage_age = if person.gender() == Gender::Male { MAN_MARRIES } else { WOMAN_MARRIES };
         match kind {
-            "annul-death" if is_dead => true,
+            K::AnnulDeath if is_dead => true,
             // An inactive record cannot be changed, except by these.
             _ if self.standing == Standing::Inactive || person.person_status() == PersonStatus::Inactive => {
-                !is_dead && matches!(kind, "death" | "nationality" | "deregister")
+                !is_dead && matches!(kind, K::Death | K::Nationality | K::Deregister)
             }
-            "birth" => !is_dead && !self.is_under(MIN_PARENT_AGE),
-            "death" | "move" | "contact" | "nationality" => !is_dead,
-            "deregister" => !is_dead && person.permanent_residence.is_some(),
-            "annul-divorce" => person.marital_status() == MaritalStatus::DivorcedOrWidowed,
-            "annul-move" => {
+            K::Birth => !is_dead && !self.is_under(MIN_PARENT_AGE),
+            K::Death | K::Move | K::Contact | K::Nationality => !is_dead,
+            K::Deregister => !is_dead && person.permanent_residence.is_some(),
+            K::AnnulDivorce => person.marital_status() == MaritalStatus::DivorcedOrWidowed,
+            K::AnnulMove => {
                 person.permanent_residence_since.is_some() || !person.temporary_residences.is_empty()
             }
-            "annul-parent" => person.relations.iter().any(is_linked_parent),
-            "marriage" => is_present && !is_married && !self.is_under(marriage_age),
-            "divorce" => !is_dead && is_married,
-            "widow" => {
+            K::AnnulParent => person.relations.iter().any(is_linked_parent),
+            K::Marriage => is_present && !is_married && !self.is_under(marriage_age),
+            K::Divorce => !is_dead && is_married,
+            K::Widow => {
                 !is_dead
                     && is_married
                     && !person
@@ -166,12 +166,12 @@ impl Subject<'_> {
                         .iter()
                         .any(|it| it.kind() == RelationKind::Spouse && it.person_uid != 0)
             }
-            "adoption" => is_present,
-            "number" => person.personal_id.is_empty(),
-            "annul-death" => !is_present,
-            "annul-marriage" => is_married || person.marital_status() == MaritalStatus::DivorcedOrWidowed,
-            "annul-merge" => self.resolution.merged_from != 0,
-            _ => true,
+            K::Adoption => is_present,
+            K::Number => person.personal_id.is_empty(),
+            K::AnnulDeath => !is_present,
+            K::AnnulMarriage => is_married || person.marital_status() == MaritalStatus::DivorcedOrWidowed,
+            K::AnnulMerge => self.resolution.merged_from != 0,
+            K::Correct | K::Recognize | K::Merge | K::AnnulFact | K::ReviveNumber => true,
         }
     }
 
@@ -181,25 +181,36 @@ impl Subject<'_> {
     }
 
     /// The fields to fill in. Returns `None` if the person has no role in the event.
-    fn entries(&self, kind: &str) -> Option<Entries> {
+    fn entries(&self, kind: K) -> Option<Entries> {
         let person = self.person;
         let key = self.card.map_or_else(|| people::key(&person.personal_id, person.uid), str::to_owned);
         Some(match kind {
-            "adoption" if self.is_under(ADOPTED_BY_KIN_UNDER) => vec![("child", key)],
-            "birth" | "adoption" if !matches!(person.gender(), Gender::Male | Gender::Female) => return None,
-            "birth" | "adoption" => self.with_spouse(key, ["father", "mother"]),
-            "marriage" | "divorce" | "annul-marriage" | "annul-divorce" => {
+            K::Adoption if self.is_under(ADOPTED_BY_KIN_UNDER) => vec![("child", key)],
+            K::Birth | K::Adoption if !matches!(person.gender(), Gender::Male | Gender::Female) => {
+                return None;
+            }
+            K::Birth | K::Adoption => self.with_spouse(key, ["father", "mother"]),
+            K::Marriage | K::Divorce | K::AnnulMarriage | K::AnnulDivorce => {
                 self.with_spouse(key, ["one", "other"])
             }
-            "recognize" | "annul-parent" => vec![("child", key)],
-            "contact" => contacts::entries(key, person),
-            "annul-death" if self.standing == Standing::Missing => {
+            K::Recognize | K::AnnulParent => vec![("child", key)],
+            K::Contact => contacts::entries(key, person),
+            K::AnnulDeath if self.standing == Standing::Missing => {
                 vec![("id", key), ("missing", "true".to_owned())]
             }
-            "merge" => vec![("keep", key)],
-            "annul-merge" => vec![("duplicate", people::key("", self.resolution.merged_from))],
-            "revive-number" => vec![("number", person.cancelled_personal_ids.last()?.clone())],
-            _ => vec![("id", key)],
+            K::Merge => vec![("keep", key)],
+            K::AnnulMerge => vec![("duplicate", people::key("", self.resolution.merged_from))],
+            K::ReviveNumber => vec![("number", person.cancelled_personal_ids.last()?.clone())],
+            K::Death
+            | K::Widow
+            | K::Move
+            | K::Correct
+            | K::Nationality
+            | K::Deregister
+            | K::Number
+            | K::AnnulDeath
+            | K::AnnulMove
+            | K::AnnulFact => vec![("id", key)],
         })
     }
 
@@ -234,7 +245,7 @@ mod tests {
             today,
         };
         let describe = |form: Form| {
-            let entries = subject.entries(&form.kind).filter(|_| subject.fits(&form.kind))?;
+            let entries = subject.entries(form.id()).filter(|_| subject.fits(form.id()))?;
             assert!(
                 entries.iter().all(|(name, _)| name.starts_with('.') || form.field(name).is_some()),
                 "{}",
@@ -282,7 +293,9 @@ mod tests {
         let (resolution, relatives) = (&KeyResolution::default(), &People::new());
         let (standing, today) = (Standing::Alive, PartialDate { year: 2026, month: 6, day: 15 });
         let subject = Subject { person, standing, resolution, relatives, card: Some(card), today };
-        for (kind, field) in [("marriage", "other"), ("move", "id"), ("birth", "mother"), ("contact", "id")] {
+        for (kind, field) in
+            [(K::Marriage, "other"), (K::Move, "id"), (K::Birth, "mother"), (K::Contact, "id")]
+        {
             assert_eq!(subject.entries(kind).unwrap()[0], (field, card.to_owned()));
         }
     }

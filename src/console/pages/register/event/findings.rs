@@ -3,7 +3,7 @@
 
 use dancu_client::Client;
 use dancu_domain::{book, card};
-use dancu_forms::Form;
+use dancu_forms::{Form, KindId as K};
 use dancu_proto::registry::{Person, PersonField, ReadOptions, RelationKind};
 use dancu_ui::language::localize;
 use dancu_ui::{json, words};
@@ -70,16 +70,16 @@ impl Findings {
             }
         }
         let person = found.people().next();
-        let effect = match (form.kind.as_str(), person) {
-            ("contact", None) => Effect::Contacts(None),
-            ("contact", Some(named)) => {
+        let effect = match (form.id(), person) {
+            (K::Contact, None) => Effect::Contacts(None),
+            (K::Contact, Some(named)) => {
                 let fields = [PersonField::PhoneNumbers, PersonField::EmailAddresses];
                 Effect::Contacts(lookup::fields(client, named, &fields).await.map(Box::new))
             }
             _ if has_preview => Effect::None,
-            ("correct", Some(named)) => Effect::Correction(named.person.clone().into()),
-            ("move", _) if entries.get("kind") == "temporary" => Effect::Stays(stays(client, found).await),
-            ("divorce" | "annul-marriage", _) if found.0.len() == 1 => {
+            (K::Correct, Some(named)) => Effect::Correction(named.person.clone().into()),
+            (K::Move, _) if entries.get("kind") == "temporary" => Effect::Stays(stays(client, found).await),
+            (K::Divorce | K::AnnulMarriage, _) if found.0.len() == 1 => {
                 Effect::Spouse(spouse(client, person).await)
             }
             _ => Effect::None,
@@ -128,11 +128,11 @@ fn own_number(form: &Form, entries: &FormData) -> Option<String> {
 
 /// Says what the registry's rules do not check for an event, although a clerk would expect it.
 fn limit(form: &Form, entries: &FormData) -> Option<String> {
-    match form.kind.as_str() {
-        "birth" => Some(localize(m::REVIEW_BIRTH_LIMIT)),
-        "marriage" => Some(localize(m::REVIEW_MARRIAGE_LIMIT)),
-        "divorce" => Some(localize(m::REVIEW_DIVORCE_LIMIT)),
-        "correct" if !entries.get("born").is_empty() => Some(localize(m::REVIEW_BIRTH_DATE_LIMIT)),
+    match form.id() {
+        K::Birth => Some(localize(m::REVIEW_BIRTH_LIMIT)),
+        K::Marriage => Some(localize(m::REVIEW_MARRIAGE_LIMIT)),
+        K::Divorce => Some(localize(m::REVIEW_DIVORCE_LIMIT)),
+        K::Correct if !entries.get("born").is_empty() => Some(localize(m::REVIEW_BIRTH_DATE_LIMIT)),
         _ => None,
     }
 }

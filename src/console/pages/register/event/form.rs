@@ -2,7 +2,7 @@
 
 use dancu_client::ClientError;
 use dancu_domain::validate;
-use dancu_forms::{Change, Field, Form, Input, Mistake};
+use dancu_forms::{Change, Field, Form, Input, KindId, Mistake};
 use dancu_lists::import::address;
 use dancu_proto::registry::{ErrorReason, Gender};
 use dancu_ui::language::{localize, tr};
@@ -148,7 +148,7 @@ impl Sheet<'_> {
                     button.skip name=".do" value="check" tabindex="-1" aria-hidden="true" {}
                     @for (legend, fields) in &groups {
                         // A newborn usually inherits these values.
-                        @if self.form.kind == "birth" && fields.iter().any(|field| field.name == "home") {
+                        @if self.form.id() == KindId::Birth && fields.iter().any(|field| field.name == "home") {
                             details open[!mistakes.is_empty() || fields.iter().any(|field| !self.entries.get(&field.name).is_empty())] {
                                 summary { (tr(*legend)) } (self.group(fields, mistakes))
                             }
@@ -187,7 +187,7 @@ impl Sheet<'_> {
         let found = match field.input {
             Input::Person => self.found.get(&field.name, row).map(|found| person(found, &pick)),
             Input::Address => Some(place(text.trim(), &pick)),
-            _ if self.form.kind == "birth" && field.name == "place" && !self.entries.has("place") => {
+            _ if self.form.id() == KindId::Birth && field.name == "place" && !self.entries.has("place") => {
                 return field::shown(field, row, &self.context.commune(), mistakes);
             }
             _ => return field::shown(field, row, text, mistakes),
