@@ -3,11 +3,9 @@
 //! Each kind of row has a [`RowKey`] in the module that owns it, which determines the type of its value. Storage, which handles
 //! all kinds alike, uses [`PolicyKey`] and [`Row`]. It reports a value of the wrong type as corruption: see [`PolicyKey::holds`].
 
-use dancu_proto::store::PolicyRow;
 use dancu_proto::store::policy_row::Row;
 
 use crate::book::EntryKey;
-use crate::command::{Effect, View};
 use crate::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey};
 use crate::policy::budget::{CallsKey, GuessesKey, ShareKey};
 use crate::policy::keys::{
@@ -31,11 +29,6 @@ pub trait RowKey {
     /// Whether a row is of this kind.
     fn holds(row: &Row) -> bool;
 
-    /// Reads the row during a decision.
-    fn read<V: View>(&self, view: &V) -> Result<Option<Self::Value>, V::Error> {
-        self.read_with(|key| Ok(view.policy_row(key)?.and_then(|stored| stored.row)))
-    }
-
     /// Reads the row with a lookup that fails on a value of the wrong type, as all lookups in storage do.
     fn read_with<E>(
         &self,
@@ -50,20 +43,6 @@ pub trait RowKey {
         let row = Self::to_row(value);
         debug_assert!(key.holds(&row), "storage would reject a row that this key writes");
         (key, row)
-    }
-
-    /// The effect that writes the row.
-    fn put(&self, value: Self::Value) -> Effect {
-        let (key, row) = self.entry(value);
-        Effect::PutPolicy { key, row: PolicyRow { row: Some(row) } }
-    }
-
-    /// The effect that writes the row, or deletes it.
-    fn set(&self, value: Option<Self::Value>) -> Effect {
-        match value {
-            Some(value) => self.put(value),
-            None => Effect::PutPolicy { key: self.untyped(), row: PolicyRow { row: None } },
-        }
     }
 }
 

@@ -22,6 +22,7 @@ use crate::command::rules::checks;
 use crate::command::transaction::context::CommandContext;
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::rosters::Rosters;
+use crate::command::view::RowAccess as _;
 use crate::command::view::{Counters, Decision, Effect, Step, Stop, View, decision};
 use crate::feed::with_first_revision;
 use crate::level::{CHANGES, VERSION_4, VERSION_6};

@@ -13,9 +13,9 @@ use dancu_proto::registry::ErrorReason;
 use dancu_proto::store::reply::Reply;
 use dancu_proto::store::{BeginCluster, Recovery};
 
+use crate::command::view::RowAccess as _;
 use crate::command::view::{Counters, Decision, Step, Stop, View, decision, next};
 use crate::policy::keys::RecoveryKey;
-use crate::rows::RowKey;
 
 /// The number of revisions that a cluster skipped before cluster version 4. Nodes still replay such commands.
 const SKIPPED_REVISIONS: u64 = 1_000_000_000_000;

@@ -11,10 +11,10 @@ use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
 
 use crate::command::transaction::context::CommandContext;
+use crate::command::view::RowAccess as _;
 use crate::command::view::{Decision, Effect, Step, Stop, View};
 use crate::policy::Policies;
 use crate::policy::budget::{self, ShareKey};
-use crate::rows::RowKey;
 use crate::units;
 
 /// A node gets an agency's daily quota divided by this number.

@@ -4,10 +4,10 @@ use dancu_proto::registry::{CivilAct, Doubt, WriteKind};
 
 use crate::book::{self, EntryKey, Index};
 use crate::command::transaction::drafts::Drafts;
+use crate::command::view::RowAccess as _;
 use crate::command::view::{Effect, Step, Stop, View};
 use crate::date::day_in_viet_nam;
 use crate::level::VERSION_6;
-use crate::rows::RowKey;
 
 /// A number that is further ahead of its book than this may be mistyped. The book continues from it only once the next number is given.
 const MAX_LEAP: u32 = 50;

@@ -6,6 +6,7 @@ use dancu_proto::registry::ConsentRecord;
 use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{Blank, Ending, PolicyRow, RosterHead, RosterMember, Subscriber, SubscribersRow};
 
+use crate::command::view::RowAccess as _;
 use crate::command::view::{Effect, View};
 use crate::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey, number_of};
 use crate::rows::{PolicyKey, RowKey};

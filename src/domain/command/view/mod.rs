@@ -3,6 +3,7 @@
 mod alias;
 mod empty;
 mod overlay;
+mod rows;
 
 use std::fmt;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ pub(crate) use self::alias::name_of;
 pub use self::alias::{Alias, aliases_of, leads_to};
 pub use self::empty::Nobody;
 pub use self::overlay::{Layer, Overlay};
+pub(crate) use self::rows::RowAccess;
 use crate::policy::{Policies, PolicyKey};
 
 /// Read access to the registry for `decide`. All methods read from one consistent state. An error is a local fault and aborts

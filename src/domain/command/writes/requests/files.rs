@@ -9,6 +9,7 @@ use dancu_proto::registry::{
 use dancu_proto::store::{Blank, ChangeRequestRow, OpenRequest, PersonRequestsRow};
 use dancu_sha256::Sha256;
 
+use crate::command::view::RowAccess as _;
 use crate::command::view::{Effect, Overlay, Step, Stop, View};
 use crate::date::day_in_viet_nam;
 use crate::requests::{
