@@ -42,6 +42,7 @@ const HASHABLE: &[&str] = &[
     "peer.v1.AdminResponse",
     "registry.v1.AttributeVerdict",
     "registry.v1.CheckUinStructureResponse",
+    "registry.v1.CivilAct",
     "registry.v1.ImportReject",
     "registry.v1.LocalizableMessage",
     "registry.v1.LogCoverage",

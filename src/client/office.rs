@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use dancu_proto::registry::{DescribeCallerResponse, ListActsRequest, ListActsResponse};
+use dancu_proto::registry::{CountActsResponse, DescribeCallerResponse, ListActsRequest, ListActsResponse};
 use dancu_runtime::id_token;
 use parking_lot::Mutex;
 use tonic::metadata::{AsciiMetadataValue, MetadataMap};
@@ -24,6 +24,12 @@ calls! {
     /// # Errors
     /// `OPERATION_NOT_PERMITTED`, `FIELD_INVALID`, `CLUSTER_STATE`; when no endpoint responds within the deadline.
     read list_acts(page: ListActsRequest) -> ListActsResponse = ListActs(ListActsRequest { ..page });
+
+    /// Counts the entries in the office's books of a year, by kind and month of registration.
+    ///
+    /// # Errors
+    /// As [`Client::list_acts`].
+    read count_acts(year: u32) -> CountActsResponse = CountActs(CountActsRequest { year });
 }
 
 /// An officer's current ID token, which all clones share.

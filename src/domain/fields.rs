@@ -13,11 +13,13 @@ pub(crate) const RESIDENCE_SINCE_NUMBER: u32 = 35;
 pub(crate) const PROVENANCE_NUMBER: u32 = 32;
 /// The protobuf number of `Person.unconfirmed_provinces`, which qualifies the temporary residences.
 const UNCONFIRMED_PROVINCES_NUMBER: u32 = 37;
+/// The protobuf number of `Person.registering_unit`, which stands in for a permanent residence.
+const REGISTERING_UNIT_NUMBER: u32 = 38;
 
 /// The number under which the field of `Person` with this number is selected and permitted.
 pub fn of_number(number: u32) -> u32 {
     match number {
-        RESIDENCE_SINCE_NUMBER => PersonField::PermanentResidence as u32,
+        RESIDENCE_SINCE_NUMBER | REGISTERING_UNIT_NUMBER => PersonField::PermanentResidence as u32,
         UNCONFIRMED_PROVINCES_NUMBER => PersonField::TemporaryResidences as u32,
         _ => number,
     }

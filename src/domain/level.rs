@@ -54,6 +54,8 @@
 //! | | Audit logs are sealed into segments, which a catalog lists. Expired guess budgets, consents and change requests are deleted. |
 //! | | Agencies can subscribe to people. Consents are listed by agency. Receipts attest the outcome of a verification. |
 //! | | Each office has a register book. ID tokens can prove officers. |
+//! | 7 | An entry of a register book stores its parties and its corrections. Its number can be corrected, and a birth annulled. |
+//! | | A child without a residence belongs to the unit that registered the birth. |
 //!
 //! In versions 0 and 1, every node evaluates each logged command itself, even a node that replays the log years later. The rules
 //! of those versions must therefore never change. Even the wording of rejection messages must stay the same, because each node
@@ -86,7 +88,7 @@ use super::policy::refusal::named;
 pub const LOWEST: u32 = 0;
 
 /// The highest cluster version that this build supports.
-pub const HIGHEST: u32 = 6;
+pub const HIGHEST: u32 = 7;
 
 /// From this cluster version on, deaths, marriages and merges can be annulled, and personal ids revived.
 pub(crate) const ANNULMENTS: u32 = 1;
@@ -114,6 +116,10 @@ pub const FACTS: u32 = 5;
 /// From this cluster version on, the leader records where each change came from, and nodes can be restricted.
 #[doc(hidden)]
 pub const VERSION_6: u32 = 6;
+
+/// From this cluster version on, the entries of the register books own their content.
+#[doc(hidden)]
+pub const VERSION_7: u32 = 7;
 
 /// Operations added after the first release, each with the cluster version that introduced it.
 const NEW_OPERATIONS: [(Operation, u32); 11] = [
@@ -170,6 +176,7 @@ pub fn added(level: u32) -> &'static str {
         VERSION_6 => {
             "restricted provincial nodes, sealed audit segments, subscriptions, outcomes in receipts, register books, single sign-on"
         }
+        VERSION_7 => "register books that keep their parties and corrections, annulment of births",
         _ => "",
     }
 }
@@ -187,6 +194,7 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::Restrict(_) | Op::AssignNode(_) | Op::WithdrawReceiptKeys(_) | Op::RecordMembership(_)) => VERSION_6,
         Some(Op::SealAuditSegment(_) | Op::ExpireAuditSegments(_) | Op::ExpireRows(_)) => VERSION_6,
         Some(Op::ChangeSubscriptions(_) | Op::IndexConsents(_)) => VERSION_6,
+        Some(Op::CompleteBooks(_)) => VERSION_7,
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Feed(feed)) })) if feed.max_subscriptions > 0 => VERSION_6,
         Some(Op::LiftGuesses(asked)) if asked.period.is_some() => VERSION_4,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),

@@ -47,6 +47,7 @@
 //! | [`validate`] | checks every limit that the comments in the .proto files state |
 //! | [`command`] | evaluates commands: computes the rows to write and the reply |
 //! | [`event_kind`] | the descriptor of each kind of life event |
+//! | [`book`] | the register books |
 //! | [`rows`] | typed keys for the rows of the policy table |
 //! | [`facts`] | the dated facts from which a record is computed |
 //! | [`consistency`] | invariants between records |

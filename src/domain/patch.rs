@@ -69,7 +69,7 @@ mod tests {
     use crate::patch::*;
 
     /// Fields of `Person` that the registry or other operations write.
-    const KEPT: [&str; 8] = [
+    const KEPT: [&str; 9] = [
         "uid",
         "record_revision",
         "credentials",
@@ -78,6 +78,7 @@ mod tests {
         "merged_into",
         "protections",
         "unconfirmed_provinces",
+        "registering_unit",
     ];
 
     /// Names and numbers of the fields of `Person` in the .proto file.
@@ -108,6 +109,7 @@ mod tests {
             "merged_into",
             "protections",
             "unconfirmed_provinces",
+            "registering_unit",
             RESIDENCE_SINCE,
         ];
         let fields = fields();

@@ -127,6 +127,7 @@ impl Redaction {
             WHEREABOUTS.iter().for_each(|field| person.swap_field(*field as u32, &mut hidden));
             person.permanent_residence_since = None;
             person.unconfirmed_provinces.clear();
+            person.registering_unit.clear();
         }
     }
 

@@ -5,7 +5,7 @@
 
 use dancu_proto::store::policy_row::Row;
 
-use crate::book::EntryKey;
+use crate::book::{ContentKey, EntryKey};
 use crate::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey};
 use crate::policy::budget::{CallsKey, GuessesKey, ShareKey};
 use crate::policy::keys::{
@@ -131,6 +131,9 @@ pub enum PolicyKey {
     /// A row of the register books.
     #[doc(hidden)]
     Book(String),
+    /// The content of an entry in a register book, by the revision of its write and the uid of its first person.
+    #[doc(hidden)]
+    BookEntry(u64, u64),
 }
 
 impl PolicyKey {
@@ -161,6 +164,7 @@ impl PolicyKey {
             Self::Subscribers(_) => SubscribersKey::holds(row),
             Self::Issuer(_) => IssuerKey::holds(row),
             Self::Book(_) => EntryKey::holds(row),
+            Self::BookEntry(..) => ContentKey::holds(row),
         }
     }
 }

@@ -60,6 +60,8 @@ pub fn layout(kind: K) -> &'static [Layout] {
         K::AnnulParent => &[(m::GROUP_CHILD, &["child"]), (m::GROUP_PARENTS, &["mother", "father"]), GROUNDS],
         K::AnnulFact => &[(m::GROUP_PERSON, &["id", "kind", "number"]), GROUNDS, RETURN],
         K::AnnulMerge => &[(m::GROUP_RECORDS, &["duplicate"]), GROUNDS, RETURN],
+        K::AnnulBirth => &[PERSON, GROUNDS],
+        K::Renumber => &[PERSON, (m::GROUP_REGISTRATION, &["kind", "number", "year", "new-number"]), GROUNDS],
         K::ReviveNumber => &[(m::GROUP_PERSON, &["number", "replace"]), GROUNDS],
     }
 }

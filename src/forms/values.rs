@@ -6,8 +6,10 @@ use std::num::NonZeroU32;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command, ValueEnum};
+use dancu_domain::book;
 use dancu_domain::{card, units};
 use dancu_lists::import::{address, is_called, typed};
+use dancu_proto::registry::WriteKind;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     Address, Attribute, FactKind, Gender, HouseholdRole, Party, PersonKey, ResidenceKind, UnitEdition, claim,
@@ -141,6 +143,17 @@ pub const RESIDENCE: As =
 /// A kind of fact, by its name in the API.
 pub const FACT: As =
     one_of::<FactKind>("KIND", |text| check_enum::<FactKind>(json!(text), Message::verbatim("")));
+/// A kind of act that has a register book.
+pub const ACT: As = As {
+    name: "KIND",
+    input: Input::Text,
+    words: || book::KINDS.iter().map(|(kind, _)| PossibleValue::new(dancu_ui::json::word(*kind))).collect(),
+    read: |text| check_enum::<WriteKind>(json!(text), Message::verbatim("")),
+};
+/// The number of an entry in a register book, without its year.
+pub const ENTRY_NUMBER: As = of(Input::Text, "NUMBER", |text| {
+    text.parse::<NonZeroU32>().map(|number| json!(number)).map_err(|_| m::VALUE_INVALID_ENTRY_NUMBER.into())
+});
 /// The number of a fact.
 pub const ORDINAL: As = of(Input::Text, "NUMBER", |text| {
     text.parse::<NonZeroU32>().map(|number| json!(number)).map_err(|_| m::VALUE_INVALID_FACT_NUMBER.into())

@@ -65,6 +65,7 @@ pub(crate) fn row(method: M) -> (Role, AdmissionClass, Text) {
 
         M::OfficeDescribeCaller => (Anyone, Single, m::PERMISSIONS),
         M::OfficeListActs => (Reader, Batch, m::ACTS),
+        M::OfficeCountActs => (Reader, Batch, m::ACT_COUNTS),
 
         M::ResidentsListResidents => (Reader, Batch, m::RESIDENTS),
 

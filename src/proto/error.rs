@@ -173,6 +173,7 @@ pub fn doubt_message(doubt: Doubt) -> Option<Text> {
         Doubt::FormerAddress => api::DOUBT_FORMER_ADDRESS,
         Doubt::EndsMarriage => api::DOUBT_ENDS_MARRIAGE,
         Doubt::NumberUsed => api::DOUBT_NUMBER_USED,
+        Doubt::BackdatedMove => api::DOUBT_BACKDATED_MOVE,
         Doubt::Unspecified => return None,
     })
 }

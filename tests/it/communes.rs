@@ -202,6 +202,80 @@ async fn register_book_numbers_each_act_once_and_follows_what_becomes_of_it() {
     assert_eq!(monthly(&clerk), "event,month,people death,2026-05,1 death,2026-06,2");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn office_reads_and_corrects_its_entry_after_the_people_have_left() {
+    let cluster = Cluster::start(1, 0).await;
+    let [registrar, _, clerk, chief] = agencies(&cluster);
+    let run = |who: &Clerk, line: &str| who.does(&line.split('|').collect::<Vec<_>>());
+    let approved = |line: &str| {
+        let proposal = run(&clerk, &format!("event|{line}|--propose"));
+        chief.does(&["request", "approve", proposal["request"]["id"].as_str().unwrap()])
+    };
+    create(&registrar, "Lan", PERSON, "00070");
+    let groom = r#"{"personal_id": "079088246802", "birth_date": "1988-03-09", "gender": "male", "birth_name": {"family": "Vũ", "given": "Sơn"}}"#;
+    registrar.does(&["person", "create", groom]);
+    let (groom, bride) = ("079088246802, Vũ Sơn, 09/03/1988", format!("{PERSON}, Lê Lan, 17/05/1990"));
+    let document = format!("--document|GCNKH 33/{}|--confirm|number_used", dancu_ui::time::today().year);
+
+    run(&clerk, &format!("event|marriage|{groom}|{PERSON}|--on|01/06/2026|{document}"));
+    run(&registrar, &format!("event|move|--id|{PERSON}|--to|phường Ba Đình, Hà Nội"));
+    run(
+        &clerk,
+        &format!("event|marriage|{groom}|{bride}|--on|01/05/2026|{document}|--confirm|marriage_recorded"),
+    );
+    approved(&format!(
+        "renumber|--id|{bride}|--kind|marriage|--number|33|--new-number|1|--reason|typo|--decision|QĐ 1"
+    ));
+
+    let entry = clerk.does(&["book", "marriage"])["acts"][0].clone();
+    let values = |list: &str, name: &str| -> Value {
+        entry[list].as_array().unwrap().iter().map(|item| item[name].clone()).collect()
+    };
+    assert_eq!(
+        (&entry["number"], &entry["on"], &entry["person_uids"]),
+        (&json!(1), &json!("2026-05-01"), &json!([]))
+    );
+    assert_eq!(values("parties", "name"), json!(["Vũ Sơn", "Lê Lan"]));
+    assert_eq!(values("notes", "change"), json!(["date", "number"]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn mistyped_and_outdated_rows_are_rejected_in_the_preview_and_in_the_import() {
+    let cluster = Cluster::start(1, 0).await;
+    let [registrar, ..] = agencies(&cluster);
+    let ids = ["001190000001", "001190000002", "001190000003"];
+    ids.iter().for_each(|id| create(&registrar, "Lan", id, "00070"));
+    registrar.does(&["event", "move", "--id", ids[1], "--to", "phường Ba Đình, Hà Nội"]);
+
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("list.csv");
+    let rows = ids.iter().zip(["Vũ Thị Khác", "Lê Lan", "LE LAN"]);
+    let rows: String = rows
+        .map(|(id, name)| format!("{id};{name};17/05/1990;Phường Hoàn Kiếm, Hà Nội;0912345678\n"))
+        .collect();
+    std::fs::write(&path, format!("Số định danh;Họ và tên;Ngày sinh;Nơi thường trú;Số điện thoại\n{rows}"))
+        .unwrap();
+    let list = path.to_str().unwrap();
+    registrar.does(&["import", "--check", list]);
+
+    let mapping = format!("{list}.mapping.toml");
+    for apply in [&[][..], &["--apply"]] {
+        registrar
+            .ends(1, &[&["import", "--mapping", &mapping, "--existing", "replace", list], apply].concat());
+        let rejects = std::fs::read_to_string(format!("{list}.rejects.ndjson")).unwrap();
+        let events = ["`dancu event correct`", "`dancu event move`"];
+        assert!(
+            rejects.lines().count() == 2 && events.iter().all(|event| rejects.contains(event)),
+            "{rejects}"
+        );
+    }
+    let records = ids.map(|id| registrar.does(&["person", "get", id])["person"].clone());
+    assert!(records.iter().all(|person| person["birth_name"]["family"] == "Lê"), "{records:?}");
+    assert_eq!(records.map(|person| person["phone_numbers"][0].is_string()), [false, false, true]);
+}
+
 fn monthly(clerk: &Clerk) -> String {
     let arguments: Vec<_> =
         "stats --exact --events --from 2026-05 --until 2026-06 --by month --csv".split(' ').collect();

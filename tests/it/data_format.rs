@@ -38,7 +38,8 @@
 //! removed, and has its receipt keys withdrawn. The fixture `acts` adds a corrected move and a merge. The script of commit
 //! 0207b869 created `sealed`, which is encrypted with [`MASTER_KEY`], and adds enough reads for a sealed segment of the audit trail.
 //! The fixture `subscriptions` instead adds two subscriptions and a consent. They last until the end of 2035. The script of release 0.6.0
-//! created `books`, which adds a register book and an issuer of ID tokens.
+//! created `books`, which adds a register book and an issuer of ID tokens. The fixture `entries` is of cluster version 7: its
+//! entries have their parties, one is renumbered and one annulled.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -379,22 +380,30 @@ async fn data_format_of_cluster_version_6_keeps_its_subscriptions_and_consents()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn data_format_of_cluster_version_6_keeps_its_register_books_and_issuers() {
-    let (_folder, fixture) = unpacked("books");
-    let cluster = opened_and_restored(&fixture).await;
+async fn data_format_of_cluster_versions_6_and_7_keeps_its_register_books_and_issuers() {
+    for name in ["books", "entries"] {
+        let (_folder, fixture) = unpacked(name);
+        has_saved_book_and_issuers(&fixture).await;
+    }
+}
+
+async fn has_saved_book_and_issuers(fixture: &Path) {
+    let cluster = opened_and_restored(fixture).await;
     let operator = crate::register_tools::Clerk::at_address(&cluster.fleet.nodes[0].client_address());
     let (tls, acts) =
-        (cluster.certified.issuer.agency("DESK").unwrap(), saved(&fixture, "book.json")["acts"].clone());
-    let book = operator.does(&[
-        "book",
-        "marriage",
-        "--year",
-        &acts[2]["year"].to_string(),
-        "--tls",
-        tls.to_str().unwrap(),
-    ]);
-    assert!(includes(&book["acts"], &acts), "{book}");
-    let (found, policies) = (operator.does(&["policy", "show"]), saved(&fixture, "policies.json"));
+        (cluster.certified.issuer.agency("DESK").unwrap(), saved(fixture, "book.json")["acts"].clone());
+    let year = acts[2]["year"].to_string();
+    let book = || operator.does(&["book", "marriage", "--year", &year, "--tls", tls.to_str().unwrap()]);
+    assert!(includes(&book()["acts"], &acts), "{}", book());
+
+    cluster.only(0).raise_level().await.unwrap();
+    eventually("the parties of the entries", TIMEOUT, async || {
+        let book = book().to_string();
+        ["Lê Hoa", "Lê Nga", "Lê Cúc", "Vũ Nam"].iter().all(|name| book.contains(name)).then_some(())
+    })
+    .await;
+
+    let (found, policies) = (operator.does(&["policy", "show"]), saved(fixture, "policies.json"));
     for list in ["issuers", "agencies"] {
         assert!(
             policies[list].to_string().contains("sso") && includes(&found[list], &policies[list]),

@@ -89,6 +89,7 @@ pub fn full_person() -> Person {
         permanent_residence_since: None,
         protections: Vec::new(),
         unconfirmed_provinces: Vec::new(),
+        registering_unit: String::new(),
     }
 }
 

@@ -1,12 +1,10 @@
 //! `dancu book`: lists the office's register book, page by page.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 
 use clap::builder::PossibleValuesParser;
 use dancu_domain::book::KINDS;
-use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{CivilAct, ListActsRequest, PersonField, ReadOptions, WriteKind};
+use dancu_proto::registry::{CivilAct, ListActsRequest, WriteKind};
 use dancu_ui::connect::Connect;
 use dancu_ui::json::{named, whole, word};
 use dancu_ui::language::{localize, tr};
@@ -40,7 +38,8 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         },
         None => ListActsRequest { since_ms: time::midnight(), ..Default::default() },
     };
-    let (client, mut acts, mut names) = (args.connect.client()?, Vec::new(), BTreeMap::new());
+    let client = args.connect.client()?;
+    let mut acts = Vec::new();
     let meta = loop {
         let page = client.list_acts(request.clone()).await?;
         acts.extend(page.acts);
@@ -49,16 +48,12 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         }
         request.after = page.next_after;
     };
-    let uids: BTreeSet<u64> = acts.iter().flat_map(|act| act.person_uids.clone()).collect();
-    for uid in uids.into_iter().filter(|_| !output.is_json()) {
-        let read = client.read_attributes(
-            Key::PersonUid(uid).into(),
-            &[PersonField::BirthName],
-            ReadOptions::default(),
-        );
-        names.insert(uid, read.await?.person.unwrap_or_default().full_name());
-    }
-    let row = |act: &CivilAct| book::row(act, |uid| names.get(&uid).cloned().unwrap_or_default()).into();
+
+    let row = |act: &CivilAct| book::row(act).into();
+    let notes = acts.iter().flat_map(|act| {
+        act.notes.iter().map(|note| format!("\n{}/{}: {}", act.number, act.year, book::note(note)))
+    });
+    let notes: String = notes.collect();
     answer::print(
         output,
         meta,
@@ -69,7 +64,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
             if acts.is_empty() {
                 total
             } else {
-                format!("{}\n{total}", table(&book::COLUMNS.map(tr), acts.iter().map(row).collect()))
+                format!("{}{notes}\n{total}", table(&book::COLUMNS.map(tr), acts.iter().map(row).collect()))
             }
         },
     )

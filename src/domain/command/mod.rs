@@ -84,6 +84,10 @@ mod writes;
 
 use std::borrow::Cow;
 
+#[doc(hidden)]
+pub use self::rules::book::{complete as complete_entry, entry as book_entry};
+#[doc(hidden)]
+pub use self::rules::parties::describes;
 use dancu_messages::api;
 pub use dancu_proto::error::doubt_text;
 use dancu_proto::registry::{AccessRecord, ErrorReason, Person, Rejection, RequestContext};
@@ -221,6 +225,7 @@ fn try_decide<V: View>(
         Op::CompactHistory(_)
         | Op::IndexResidents(_)
         | Op::IndexConsents(_)
+        | Op::CompleteBooks(_)
         | Op::SealAuditSegment(_)
         | Op::ExpireAuditSegments(_)
         | Op::ExpireRows(_) => {

@@ -33,6 +33,8 @@ pub struct EventKind {
     pub is_mutual: bool,
     /// Whether it annuls an act that the writer may have registered for someone who lives elsewhere.
     pub annuls_act: bool,
+    /// The kinds of entry that it can correct in the writer's own register book, wherever their people live now.
+    pub corrects_entries: &'static [WriteKind],
     /// The fields on which a rejection can depend. A writer learns the reason only if it may read them all.
     pub rejection_fields: &'static [PersonField],
     /// The plausibility warnings that it can raise.
@@ -64,6 +66,8 @@ impl EventKind {
             Life::AnnulDeath(_) => &Self::ANNUL_DEATH,
             Life::AnnulMarriage(_) => &Self::ANNUL_MARRIAGE,
             Life::AnnulMerge(_) => &Self::ANNUL_MERGE,
+            Life::AnnulBirth(_) => &Self::ANNUL_BIRTH,
+            Life::RenumberAct(_) => &Self::RENUMBER_ACT,
             Life::RevivePersonalId(_) => &Self::REVIVE_PERSONAL_ID,
             Life::AnnulFact(annulment) => match annulment.kind() {
                 FactKind::Marriage => &Self::ANNUL_MARRIAGE_FACT,
@@ -120,6 +124,8 @@ pub(crate) fn people(event: &Life) -> Vec<(String, PersonKey)> {
             given([("annul_marriage.one", &it.one), ("annul_marriage.other", &it.other)])
         }
         Life::AnnulMerge(it) => given([("annul_merge.duplicate", &it.duplicate)]),
+        Life::AnnulBirth(it) => given([("annul_birth.person", &it.person)]),
+        Life::RenumberAct(it) => given([("renumber_act.person", &it.person)]),
         Life::RevivePersonalId(it) => {
             let key = Key::PersonalId(it.personal_id.clone()).into();
             vec![("revive_personal_id.personal_id".to_owned(), key)]
@@ -152,6 +158,8 @@ pub(crate) fn date(event: &Life) -> Option<(&'static str, &PartialDate)> {
         | Life::AnnulDeath(_)
         | Life::AnnulMarriage(_)
         | Life::AnnulMerge(_)
+        | Life::AnnulBirth(_)
+        | Life::RenumberAct(_)
         | Life::RevivePersonalId(_)
         | Life::AnnulFact(_) => return None,
     };

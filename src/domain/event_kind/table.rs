@@ -6,7 +6,7 @@
 use dancu_proto::registry::{Doubt as D, Operation, PersonField as F, WriteKind};
 
 use super::EventKind;
-use crate::level::{ANNULMENTS, FACTS, LOWEST, VERSION_6};
+use crate::level::{ANNULMENTS, FACTS, LOWEST, VERSION_6, VERSION_7};
 use crate::policy::rejection_fields::{FIELDS_READ_BY_RULES, PERSONAL_ID_FIELDS};
 
 impl EventKind {
@@ -19,6 +19,7 @@ impl EventKind {
         is_joint: true,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: &[
             F::BirthName,
             F::BirthDate,
@@ -52,6 +53,7 @@ impl EventKind {
         is_joint: false,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[WriteKind::Death],
         // A death is checked against later marriages, children and documents. It also changes the record
         // of a spouse, who may be identified only by a document.
         rejection_fields: &[
@@ -82,6 +84,7 @@ impl EventKind {
         is_joint: true,
         is_mutual: true,
         annuls_act: false,
+        corrects_entries: &[WriteKind::Marriage],
         // The name matters because a spouse stated by a document does not prevent a marriage to that
         // same person.
         rejection_fields: &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations],
@@ -116,6 +119,7 @@ impl EventKind {
         is_joint: true,
         is_mutual: true,
         annuls_act: false,
+        corrects_entries: &[WriteKind::Divorce],
         rejection_fields: &[
             F::BirthName,
             F::PhysicalStatus,
@@ -136,6 +140,7 @@ impl EventKind {
         is_joint: false,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: &[
             F::BirthName,
             F::PhysicalStatus,
@@ -156,6 +161,7 @@ impl EventKind {
         is_joint: false,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: &[
             F::PhysicalStatus,
             F::PermanentResidence,
@@ -164,6 +170,7 @@ impl EventKind {
             F::HouseholdRole,
         ],
         warnings: &[
+            D::BackdatedMove,
             D::HouseholdAddress,
             D::HeadLeaves,
             D::LeavesHousehold,
@@ -207,6 +214,7 @@ impl EventKind {
         is_joint: false,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: &[
             F::BirthDate,
             F::PhysicalStatus,
@@ -236,6 +244,7 @@ impl EventKind {
         is_joint: false,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[WriteKind::Birth],
         rejection_fields: &[
             F::BirthName,
             F::PersonalId,
@@ -258,6 +267,7 @@ impl EventKind {
         is_joint: true,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations],
         warnings: &[
             D::ParentAge,
@@ -282,6 +292,7 @@ impl EventKind {
         is_joint: true,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations],
         warnings: &[
             D::ParentAge,
@@ -303,6 +314,7 @@ impl EventKind {
         is_joint: false,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: &[F::BirthDate, F::PhysicalStatus, F::Nationalities],
         warnings: &[
             D::EarlierFact,
@@ -324,6 +336,7 @@ impl EventKind {
         is_joint: false,
         is_mutual: false,
         annuls_act: true,
+        corrects_entries: &[],
         rejection_fields: FIELDS_READ_BY_RULES,
         warnings: &[D::LaterMarriage],
     };
@@ -337,6 +350,7 @@ impl EventKind {
         is_joint: true,
         is_mutual: true,
         annuls_act: true,
+        corrects_entries: &[],
         rejection_fields: FIELDS_READ_BY_RULES,
         warnings: &[],
     };
@@ -350,8 +364,46 @@ impl EventKind {
         is_joint: false,
         is_mutual: true,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: FIELDS_READ_BY_RULES,
         warnings: &[D::LaterChanges, D::LaterDeath],
+    };
+
+    pub const ANNUL_BIRTH: Self = Self {
+        write: WriteKind::AnnulBirth,
+        operation: Some(Operation::Birth),
+        cluster_version: VERSION_7,
+        is_annulment: true,
+        is_correctable: false,
+        is_joint: false,
+        is_mutual: false,
+        annuls_act: false,
+        corrects_entries: &[WriteKind::Birth],
+        rejection_fields: FIELDS_READ_BY_RULES,
+        warnings: &[],
+    };
+
+    /// The correction of a number in the register book. It needs approval as an annulment does.
+    pub const RENUMBER_ACT: Self = Self {
+        write: WriteKind::RenumberAct,
+        operation: Some(Operation::Correction),
+        cluster_version: VERSION_7,
+        is_annulment: true,
+        is_correctable: false,
+        is_joint: false,
+        is_mutual: false,
+        annuls_act: false,
+        corrects_entries: &[
+            WriteKind::Birth,
+            WriteKind::Death,
+            WriteKind::Marriage,
+            WriteKind::Divorce,
+            WriteKind::Adoption,
+            WriteKind::Recognition,
+            WriteKind::Correction,
+        ],
+        rejection_fields: FIELDS_READ_BY_RULES,
+        warnings: &[D::NumberUsed],
     };
 
     /// The reactivation of a canceled personal id.
@@ -364,6 +416,7 @@ impl EventKind {
         is_joint: false,
         is_mutual: false,
         annuls_act: false,
+        corrects_entries: &[],
         rejection_fields: PERSONAL_ID_FIELDS,
         warnings: &[],
     };
@@ -378,6 +431,7 @@ impl EventKind {
         is_joint: true,
         is_mutual: false,
         annuls_act: true,
+        corrects_entries: &[],
         rejection_fields: FIELDS_READ_BY_RULES,
         warnings: &[],
     };

@@ -87,9 +87,3 @@ pub(super) fn present_since(facts: &[Fact]) -> Option<PartialDate> {
     let first = &facts[at_present_address(facts).last()?];
     first.since.filter(|_| first.address.is_some())
 }
-
-/// Whether a dated fact has ended a residence at this address, and none has resumed it.
-pub(crate) fn has_left(facts: &[Fact], address: &Address) -> bool {
-    let mut homes = valid(facts, HOME).map(|(_, it)| it).rev().skip_while(|it| it.since.is_none());
-    homes.next().is_some_and(|it| !is_at(it, address)) && homes.any(|it| is_at(it, address))
-}

@@ -27,7 +27,8 @@ pub fn record_on(facts: &[Fact], field: PersonField, day: &PartialDate) -> Optio
         }
         PersonField::PermanentResidence => {
             // Only a deregistration establishes that there was none.
-            let home = in_force(facts, FactKind::PermanentResidence, day)
+            let home = home_at_death(facts, day)
+                .or_else(|| in_force(facts, FactKind::PermanentResidence, day))
                 .filter(|it| it.address.is_some() || it.since.is_some())?;
             person.permanent_residence.clone_from(&home.address);
         }
@@ -61,6 +62,14 @@ pub(super) fn in_force<'a>(facts: &'a [Fact], kind: FactKind, day: &PartialDate)
     let may_have_ended =
         next.is_some_and(|(_, next)| next.since.is_none() && !agrees(next)) && known_from(fact) != *day;
     (has_begun(fact, day) && !may_have_ended).then_some(fact)
+}
+
+/// The last residence, if the person had died by this day. An address that was observed later must have held at the death.
+fn home_at_death<'a>(facts: &'a [Fact], day: &PartialDate) -> Option<&'a Fact> {
+    let died = facts[last(facts, FactKind::Death)?].since?;
+    let home = last(facts, FactKind::PermanentResidence)?;
+    (is_by(&died, day) && facts[home].since.is_none() && !homes::is_outdated(facts, home))
+        .then(|| &facts[home])
 }
 
 pub(super) fn physical_status(facts: &[Fact], day: &PartialDate) -> Option<PhysicalStatus> {
@@ -129,10 +138,10 @@ pub(super) fn status_by(facts: &[Fact], marriage: &Fact, day: &PartialDate) -> O
     if !is_by(&end.on.unwrap_or(end.recorded_on), day) {
         return married.filter(|_| !is_open && end.on.is_some_and(|on| surely_before(day, &on)));
     }
-    // The spouse married again on the strength of a divorce that has been annulled. Only a court can tell which marriage stands.
-    let is_disputed =
-        is_open && marriage.ends.iter().any(|end| end.cause() == EndCause::Divorce && end.annulled.is_some());
-    Some(if is_disputed { MaritalStatus::Unknown } else { MaritalStatus::DivorcedOrWidowed })
+    // If the spouse married again while this person was registered as dead, the later marriage stands: Law 52/2014/QH13, article 67.
+    let was_dead = facts.iter().any(|fact| fact.kind() == FactKind::Death && fact.annulled.is_some());
+    // Otherwise the spouse married again without a recorded divorce, and only a court can tell which marriage stands.
+    Some(if is_open && !was_dead { MaritalStatus::Unknown } else { MaritalStatus::DivorcedOrWidowed })
 }
 
 /// The status on a day that precedes all known marriages. Somebody who has never married had not married before either.

@@ -283,6 +283,7 @@ impl Policies {
             Row::Recovery(recovery) => self.recovery = Some(Arc::new(recovery.clone())),
             Row::Consent(_)
             | Row::Act(_)
+            | Row::BookEntry(_)
             | Row::Guesses(_)
             | Row::Calls(_)
             | Row::OfficerReads(_)

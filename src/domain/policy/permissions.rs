@@ -387,6 +387,16 @@ impl Permissions {
         !self.is_of_provinces()
             || person.permanent_residence.as_ref().is_some_and(|home| self.covers_address(home))
             || person.current_residence.iter().chain(temporary).any(gives_access)
+            || (!person.registering_unit.is_empty() && self.covers_address(&unit(&person.registering_unit)))
+    }
+
+    /// The code of the unit to which a newborn belongs if this writer registers it without a residence: the writer's first unit that
+    /// may contain the place of registration, or else its first one. Empty for a writer that is not limited to any.
+    pub(crate) fn registering_unit(&self, child: &Person) -> String {
+        let place = child.birth_registration_place.as_ref();
+        let may_be_there = |own: &&Address| place.is_some_and(|it| units::covers(own, it) != Coverage::Apart);
+        let own = self.units.iter().find(may_be_there).or_else(|| self.units.first());
+        own.map(|unit| unit.unit_code.clone()).unwrap_or_default()
     }
 
     /// Updates a person's unconfirmed provinces before this writer records a temporary or current residence at `stay`. A writer

@@ -50,7 +50,7 @@ use dancu_proto::registry::{
 use prost::Message;
 
 use super::Permissions;
-use super::outsiders::{annuls_act, identifies, moves_in, parties};
+use super::outsiders::{annuls_act, backdated_move, identifies, moves_in, parties};
 use super::rejection_fields::rejection_fields;
 use super::writes::added;
 use crate::credential::is_certificate;
@@ -289,6 +289,11 @@ fn explain<D: Directory>(
                 explained.reason.get_or_insert(why.cloned().unwrap_or(missing));
             }
         }
+    }
+    if let Some(warning) = backdated_move(write, attempt.time_ms, &attempt.confirmed)
+        && names_outsider(directory, permissions, write)?
+    {
+        explained.reason.get_or_insert(warning);
     }
     for (field, key) in numbers(write) {
         if let Some(holder) = directory.holder(&key)?.filter(|holder| !explained.people.contains(holder)) {

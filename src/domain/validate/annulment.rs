@@ -2,8 +2,8 @@
 
 use dancu_messages::api;
 use dancu_proto::registry::{
-    AnnulDeath, AnnulFact, AnnulMarriage, AnnulMerge, ErrorReason, FactKind, Grounds, HouseholdReturn,
-    HouseholdRole, RevivePersonalId,
+    AnnulBirth, AnnulDeath, AnnulFact, AnnulMarriage, AnnulMerge, ErrorReason, FactKind, Grounds,
+    HouseholdReturn, HouseholdRole, RenumberAct, RevivePersonalId,
 };
 
 use super::parts::optional_key;
@@ -12,7 +12,7 @@ use super::request::key_in;
 use super::{
     CREDENTIALS, Checked, PLACE_CHARS, as_reason, at, at_most_chars, at_most_items, personal_id, refuse,
 };
-use crate::text;
+use crate::{book, text};
 
 pub(super) fn death(annul: &AnnulDeath, level: u32) -> Checked {
     key_in(annul.person.as_ref(), "annul_death.person", level)?;
@@ -35,6 +35,25 @@ pub(super) fn merge(annul: &AnnulMerge, level: u32) -> Checked {
     key_in(annul.duplicate.as_ref(), "annul_merge.duplicate", level)?;
     grounds(annul.grounds.as_ref(), "annul_merge")?;
     household(annul.household.as_ref(), "annul_merge")
+}
+
+pub(super) fn birth(annul: &AnnulBirth, level: u32) -> Checked {
+    key_in(annul.person.as_ref(), "annul_birth.person", level)?;
+    grounds(annul.grounds.as_ref(), "annul_birth")
+}
+
+pub(super) fn number(event: &RenumberAct, level: u32) -> Checked {
+    key_in(event.person.as_ref(), "renumber_act.person", level)?;
+    if book::KINDS.iter().all(|(kind, _)| *kind != event.kind()) {
+        return refuse(ErrorReason::FieldInvalid, "renumber_act.kind", api::ENTRY_KIND_REQUIRED);
+    }
+    for (field, number) in [("number", event.number), ("new_number", event.new_number)] {
+        if !(1..=book::MAX_NUMBER).contains(&number) {
+            let detail = api::EntryNumberRange { max: book::MAX_NUMBER };
+            return refuse(ErrorReason::FieldInvalid, &at("renumber_act", field), detail);
+        }
+    }
+    grounds(event.grounds.as_ref(), "renumber_act")
 }
 
 pub(super) fn revival(revive: &RevivePersonalId) -> Checked {

@@ -46,6 +46,8 @@ pub(super) fn event(event: &Event, level: u32) -> Checked {
         Some(Kind::AnnulMerge(a)) => annulment::merge(a, level),
         Some(Kind::RevivePersonalId(r)) => annulment::revival(r),
         Some(Kind::AnnulFact(a)) => annulment::fact(a, level),
+        Some(Kind::AnnulBirth(a)) => annulment::birth(a, level),
+        Some(Kind::RenumberAct(r)) => annulment::number(r, level),
         Some(Kind::Recognition(r)) => recognition(r, level),
         Some(Kind::NationalityChange(n)) => nationality_change(n, level),
         Some(Kind::Deregistration(d)) => deregistration(d, level),

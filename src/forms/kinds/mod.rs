@@ -31,6 +31,8 @@ pub enum KindId {
     AnnulFact,
     AnnulMerge,
     ReviveNumber,
+    AnnulBirth,
+    Renumber,
 }
 
 /// All kinds, in the order of the help and the buttons.
@@ -57,4 +59,6 @@ pub const KINDS: &[Kind] = &[
     upkeep::ANNUL_FACT,
     upkeep::ANNUL_MERGE,
     upkeep::REVIVE_NUMBER,
+    upkeep::ANNUL_BIRTH,
+    upkeep::RENUMBER,
 ];

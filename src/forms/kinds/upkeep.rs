@@ -226,3 +226,43 @@ pub const REVIVE_NUMBER: Kind = Kind {
         DECISION,
     ],
 };
+
+pub const ANNUL_BIRTH: Kind = Kind {
+    id: KindId::AnnulBirth,
+    name: "annul-birth",
+    about: m::ANNUL_BIRTH_TITLE,
+    place: "event.annul_birth",
+    sends: Sends::Event(&[&EventKind::ANNUL_BIRTH]),
+    any_of: &[],
+    parts: &[ID, REASON, DECISION],
+};
+
+pub const RENUMBER: Kind = Kind {
+    id: KindId::Renumber,
+    name: "renumber",
+    about: m::RENUMBER_TITLE,
+    place: "event.renumber_act",
+    sends: Sends::Event(&[&EventKind::RENUMBER_ACT]),
+    any_of: &[],
+    parts: &[
+        ID,
+        part("kind", "kind", values::ACT, Needed, (m::RENUMBER_KIND_HELP, m::RENUMBER_KIND_LABEL)),
+        hinted(
+            "number",
+            "number",
+            values::ENTRY_NUMBER,
+            Needed,
+            (m::RENUMBER_NUMBER_HELP, m::RENUMBER_NUMBER_LABEL, m::RENUMBER_NUMBER_HINT),
+        ),
+        part("year", "year", values::ENTRY_NUMBER, Free, (m::RENUMBER_YEAR_HELP, m::RENUMBER_YEAR_LABEL)),
+        hinted(
+            "new-number",
+            "new_number",
+            values::ENTRY_NUMBER,
+            Needed,
+            (m::RENUMBER_NEW_NUMBER_HELP, m::RENUMBER_NEW_NUMBER_LABEL, m::RENUMBER_NUMBER_HINT),
+        ),
+        REASON,
+        DECISION,
+    ],
+};

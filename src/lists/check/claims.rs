@@ -17,7 +17,7 @@ use crate::import::TOKEN;
 const MAX_CLAIMS: usize = 32;
 
 /// The fields of a person that are compared, each with its attribute.
-pub const FIELDS: [(Attribute, &str); 19] = [
+pub const FIELDS: [(Attribute, &str); 20] = [
     (Attribute::FullName, "birth_name"),
     (Attribute::BirthDate, "birth_date"),
     (Attribute::PhysicalStatus, "physical_status"),
@@ -25,6 +25,7 @@ pub const FIELDS: [(Attribute, &str); 19] = [
     (Attribute::PersonalId, "personal_id"),
     (Attribute::PermanentResidence, "permanent_residence"),
     (Attribute::CurrentResidence, "current_residence"),
+    (Attribute::TemporaryResidence, "temporary_residences"),
     (Attribute::PlaceOfOrigin, "place_of_origin"),
     (Attribute::BirthPlace, "birth_place"),
     (Attribute::BirthRegistrationPlace, "birth_registration_place"),
@@ -226,6 +227,7 @@ pub fn claims(person: &Person) -> Vec<Claim> {
         text(A::ResidenceFileNo, &person.residence_file_no),
         word(A::HouseholdRole, person.household_role, Value::HouseholdRole),
     ];
+    claims.extend(person.temporary_residences.iter().map(|stay| unit(A::TemporaryResidence, &stay.address)));
     claims.extend(person.old_id_numbers.iter().map(|number| text(A::OldIdNumber, number)));
     claims.extend(person.nationalities.iter().map(|country| text(A::Nationality, country)));
     claims.extend(person.other_names.iter().map(|name| text(A::OtherName, name)));
@@ -276,6 +278,7 @@ mod tests {
             "marital_status" => json!("married"),
             "household_role" => json!("head"),
             "old_id_numbers" | "nationalities" | "other_names" => json!(["VN"]),
+            "temporary_residences" => json!([{ "address": place }]),
             field if field.ends_with("residence") || field.contains("place") => place.clone(),
             _ => json!("01"),
         };

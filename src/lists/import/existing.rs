@@ -6,10 +6,12 @@
 //! commune.
 //!
 //! A row is matched to a record by personal id. If the row or the record has no personal id, they are matched by name, birth date
-//! and gender.
+//! and gender. Either way, the row must [identify](check_identity) the person as a party to an event does. The registry itself rejects a
+//! row that would overrule an act.
 
 use dancu_client::{Client, ClientError};
-use dancu_domain::command::may_be_one;
+use dancu_domain::command::{describes, may_be_one};
+use dancu_domain::date;
 use dancu_domain::units::{self, ADDRESS_FIELDS, Coverage, covers};
 use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
@@ -17,8 +19,8 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::person_result::Result as LookupResult;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    Address, ChangeCredential, Credential, ErrorReason, FindPersonsRequest, PatchPerson, Person, PersonKey,
-    PersonResult, ReadOptions, Rejection, Write,
+    Address, ChangeCredential, Credential, CredentialType, ErrorReason, FindPersonsRequest, Party,
+    PatchPerson, Person, PersonKey, PersonResult, ReadOptions, Rejection, Write,
 };
 use dancu_ui::json::{self, Fields as _, fields};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -80,6 +82,7 @@ pub fn credential_changes(held: &Person, stated: &Person) -> (Vec<Credential>, V
     let (mut missing, mut other) = (Vec::new(), Vec::new());
     for credential in &stated.credentials {
         match held.credential(credential.r#type, &credential.number) {
+            None if is_held_as_older_type(held, credential) => {}
             None => missing.push(credential.clone()),
             Some(held) => {
                 let merged = overlay(json!(held), &json!(credential));
@@ -93,6 +96,50 @@ pub fn credential_changes(held: &Person, stated: &Person) -> (Vec<Credential>, V
     (missing, other)
 }
 
+/// Release 0.6.0 imported every card as a citizen's ID card, also one that was issued as an identity card.
+fn is_held_as_older_type(held: &Person, card: &Credential) -> bool {
+    card.r#type() == CredentialType::IdentityCard
+        && held
+            .credential(CredentialType::CitizenIdCard.into(), &card.number)
+            .is_some_and(|it| it.issued_on == card.issued_on)
+}
+
+/// Checks that a row describes the person whose record it has found, and does not describe an earlier card of that person. A row that
+/// changes nothing may give the birth date less precisely.
+pub fn check_identity(held: &Person, stated: &Person, policy: Policy) -> Result<(), Rejection> {
+    let party = |birth_date| Party { name: stated.full_name(), birth_date, ..Party::default() };
+    if !describes(&party(stated.birth_date), held) {
+        let is_coarser = describes(&party(held.birth_date), held)
+            && stated
+                .birth_date
+                .zip(held.birth_date)
+                .is_some_and(|(one, other)| date::compare(&one, &other).0.is_eq());
+        if !is_coarser {
+            return Err(reject(ErrorReason::EventConflict, "person.personal_id", m::REGISTERED_OTHER_PERSON));
+        }
+        if !changes(held, stated, policy).0.is_empty() {
+            return Err(reject(
+                ErrorReason::EventConflict,
+                "person.birth_date",
+                m::REGISTERED_NEEDS_FULL_DATE,
+            ));
+        }
+    }
+
+    let is_earlier = |credential: &Credential| {
+        let issued_on =
+            held.credential(credential.r#type, &credential.number).and_then(|held| held.issued_on);
+        credential.issued_on.zip(issued_on).is_some_and(|(stated, held)| date::surely_before(&stated, &held))
+    };
+    match stated.credentials.iter().position(is_earlier).filter(|_| policy == Policy::Replace) {
+        Some(place) => {
+            let field = format!("person.credentials[{place}].issued_on");
+            Err(reject(ErrorReason::EventConflict, field, m::REGISTERED_LATER_DOCUMENT))
+        }
+        None => Ok(()),
+    }
+}
+
 /// The writes for a policy, with the fields that change.
 pub fn changes(held: &Person, stated: &Person, policy: Policy) -> (Vec<Write>, Vec<Difference>) {
     let mut found = differences(held, stated);
@@ -103,7 +150,11 @@ pub fn changes(held: &Person, stated: &Person, policy: Policy) -> (Vec<Write>, V
             found.retain(|difference| difference.before.is_null() || is_list_that_grows(difference));
             other.clear();
         }
-        Policy::Replace => {}
+        Policy::Replace => {
+            // The row has the record's name, but for its spelling. It may only add the diacritics that the record lacks.
+            let adds_diacritics = held.full_name().is_ascii() && !stated.full_name().is_ascii();
+            found.retain(|difference| difference.field != "birth_name" || adds_diacritics);
+        }
     }
     let mut writes = Vec::new();
     if !found.is_empty() {
@@ -335,7 +386,7 @@ mod tests {
     fn held() -> Person {
         person(json!({
             "uid": 7, "record_revision": 9, "personal_id": "079191001512", "birth_date": "1991-09-02", "gender": "female",
-            "birth_name": {"family": "Trần", "given": "Höông"}, "old_id_numbers": ["271450001"],
+            "birth_name": {"family": "Tran", "given": "Huong"}, "old_id_numbers": ["271450001"],
             "physical_status": {"kind": "alive"},
             "relations": [{"kind": "father", "person_uid": 3}, {"kind": "mother", "name": "Lê Thị A"}],
         }))
@@ -382,6 +433,32 @@ mod tests {
         assert_eq!(differences(&born("1990-05-17"), &born("1990")), []);
         assert_eq!(differences(&born("1990-05-17"), &born("1991")).len(), 1);
         assert_eq!(differences(&born("1990"), &born("1990-05-17")).len(), 1);
+    }
+
+    #[test]
+    fn row_must_describe_the_holder_of_its_number() {
+        let card = |day: &str| json!([{"type": "identity_card", "number": "079191001512", "issued_on": day}]);
+        let row = |given: &str, born: &str, issued_on: &str, phone: &str| {
+            let (name, phones) = (json!({"family": "Trần", "given": given}), [phone]);
+            person(
+                json!({"birth_name": name, "birth_date": born, "credentials": card(issued_on), "phone_numbers": phones}),
+            )
+        };
+        let held = row("Hương", "1991-09-02", "2025-03-01", "0912345678");
+
+        for (stated, expected) in [
+            (row("HUONG", "1991-09-02", "2026-03-01", "0900000000"), None),
+            (row("Hương", "1991", "2025-03-01", "0912345678"), None),
+            (row("Hương", "1991", "2025-03-01", "0900000000"), Some("person.birth_date")),
+            (row("Hương", "1991-09-03", "2025-03-01", "0912345678"), Some("person.personal_id")),
+            (row("Lan", "1991-09-02", "2025-03-01", "0912345678"), Some("person.personal_id")),
+            (row("Hương", "1991-09-02", "2024-09-01", "0912345678"), Some("person.credentials[0].issued_on")),
+        ] {
+            let rejected = check_identity(&held, &stated, Policy::Replace).err().map(|why| why.field);
+            assert_eq!(rejected.as_deref(), expected, "{}", json!(stated));
+        }
+        let respelled = row("HUONG", "1991-09-02", "2025-03-01", "0912345678");
+        assert_eq!(changes(&held, &respelled, Policy::Replace).1, []);
     }
 
     #[test]

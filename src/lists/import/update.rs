@@ -15,22 +15,30 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
-use dancu_client::Client;
+use dancu_client::{Client, ClientError};
 use dancu_domain::validate::BATCH_ITEMS;
+use dancu_proto::error::reject;
 use dancu_proto::registry::write::Write as Kind;
-use dancu_proto::registry::{Atomicity, CreatePerson, Person, RequestContext, Write, WriteOutcome};
+use dancu_proto::registry::{
+    Atomicity, CreatePerson, ErrorReason, Person, RequestContext, Write, WriteOutcome,
+};
 use dancu_ui::Failure;
 use dancu_ui::failure::{create_private, file_failure};
 use dancu_ui::language::localize;
 use dancu_ui::output::grouped;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
+use tonic::Code;
 
-use super::existing::{Difference, Held, Policy, changes, held};
+use super::existing::{Difference, Held, Policy, changes, check_identity, held};
 use super::row::Origin;
 use super::source::Source;
 use super::tally::{Tally, beside};
 use crate::m;
+
+/// The patches that are checked at once.
+const CONCURRENT_CHECKS: usize = 32;
 
 /// How to treat existing people.
 #[derive(Clone, Copy)]
@@ -83,6 +91,7 @@ impl<'a> Update<'a> {
     pub async fn run(&mut self, stop: &CancellationToken) -> Result<(), Failure> {
         while let Some(chunk) = self.tally.next_chunk(self.source, stop)? {
             let held = held(self.client, &chunk.persons).await?;
+            let held = self.without_conflicts(&chunk.persons, held).await?;
             let mut work = Vec::new();
             for ((origin, person), held) in chunk.origins.into_iter().zip(chunk.persons).zip(held) {
                 work.extend(self.compare(origin, person, held)?);
@@ -95,6 +104,14 @@ impl<'a> Update<'a> {
             Some(list) => list.flush().map_err(|e| file_failure("write", &self.list, &e)),
             None => Ok(()),
         }
+    }
+
+    /// Refuses the records that their rows do not identify, or in which they would overrule an act.
+    async fn without_conflicts(&self, people: &[Person], held: Vec<Held>) -> Result<Vec<Held>, ClientError> {
+        let (client, how) = (self.client, self.how);
+        let checks: Vec<_> =
+            people.iter().zip(held).map(|(person, held)| check(client, how, person, held)).collect();
+        stream::iter(checks).buffered(CONCURRENT_CHECKS).try_collect().await
     }
 
     /// The writes for a person, if there are any.
@@ -153,8 +170,7 @@ impl<'a> Update<'a> {
             let fit = fit.count().max(1);
             let rest = work.split_off(fit);
             let batch = work.iter().flat_map(|work| work.writes.iter().cloned()).collect();
-            let context =
-                RequestContext { fills_only: self.how.policy == Policy::Fill, ..self.client.context() };
+            let context = context(self.client, self.how);
             let answer = self.client.commit_batch(context, batch, Atomicity::Each).await?;
             let mut outcomes = answer.outcomes.into_iter();
             let revision = answer.meta.map_or(0, |meta| meta.revision);
@@ -199,5 +215,31 @@ impl<'a> Update<'a> {
             return localize(m::UpdateApplied { new, changed, fields, unchanged, list });
         }
         localize(m::UpdateDryRun { new, changed, fields, unchanged, list })
+    }
+}
+
+fn context(client: &Client, how: UpdateMode) -> RequestContext {
+    RequestContext { from_list: true, fills_only: how.policy == Policy::Fill, ..client.context() }
+}
+
+async fn check(client: &Client, how: UpdateMode, person: &Person, held: Held) -> Result<Held, ClientError> {
+    let Held::Record(record) = &held else { return Ok(held) };
+    if let Err(why) = check_identity(record, person, how.policy) {
+        return Ok(Held::Refused(why));
+    }
+
+    // The registry rejects a patch when it is sent. A preview must know earlier, and so must a row that has further writes.
+    let (writes, _) = changes(record, person, how.policy);
+    let Some(patch @ Write { write: Some(Kind::Patch(_)) }) = writes.first() else { return Ok(held) };
+    if how.apply && writes.len() == 1 {
+        return Ok(held);
+    }
+    match client.check_write(context(client, how), patch.clone()).await {
+        Err(error) if error.reason() == ErrorReason::EventConflict => {
+            Ok(Held::Refused(reject(error.reason(), error.field(), error.localizable())))
+        }
+        Err(error) if matches!(error.code(), Code::Unavailable | Code::DeadlineExceeded) => Err(error),
+        // Any other rejection is the write's to report. A preview needs no permission to write.
+        _ => Ok(held),
     }
 }

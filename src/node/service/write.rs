@@ -54,9 +54,9 @@ pub async fn check(call: &Call, request: CheckWriteRequest) -> Result<CheckWrite
         (Reply::Checked(checked), revision) => (*checked, revision),
         _ => return Err(status::internal_bug("the reply to a check has the wrong kind")),
     };
-    let Written { changed, unusual, .. } = written(outcome, revision)?;
+    let Written { changed, unusual, entry, .. } = written(outcome, revision)?;
     let meta = Some(call.meta_of_write(revision, 0));
-    call.sendable(CheckWriteResponse { meta, changed, unusual, needs_approval, changes }, "preview")
+    call.sendable(CheckWriteResponse { meta, changed, unusual, needs_approval, changes, entry }, "preview")
 }
 
 /// The result of a single write. A rejection becomes the error.

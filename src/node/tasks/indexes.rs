@@ -1,12 +1,12 @@
-//! Builds the indexes that a cluster version adds: that of residents in version 5, and that of consents in version 6. See
-//! `storage::state::residents` and `storage::state::rosters`.
+//! Builds the indexes that a cluster version adds: that of residents in version 5, that of consents in version 6, and the content of the
+//! register books in version 7. See `residents`, `rosters` and `books` in `storage::state::apply`.
 //!
 //! The progress is replicated, so a new leader continues where the last one stopped. A task ends once its index is complete.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use dancu_domain::level::{FACTS, VERSION_6};
+use dancu_domain::level::{FACTS, VERSION_6, VERSION_7};
 use dancu_proto::store::Blank;
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
@@ -29,6 +29,7 @@ pub fn start(consensus: &Arc<Consensus>) {
     };
     start("residents", FACTS, Op::IndexResidents(Blank {}), StateView::has_resident_index as IsComplete);
     start("consents", VERSION_6, Op::IndexConsents(Blank {}), StateView::has_consent_index);
+    start("register books", VERSION_7, Op::CompleteBooks(Blank {}), StateView::has_complete_books);
 }
 
 async fn build(consensus: Weak<Consensus>, of: &'static str, level: u32, step: Op, is_complete: IsComplete) {

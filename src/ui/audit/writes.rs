@@ -112,6 +112,8 @@ pub fn kind_name(kind: WriteKind) -> Text {
         WriteKind::Recognition => m::WRITE_KIND_RECOGNITION,
         WriteKind::NationalityChange => m::WRITE_KIND_NATIONALITY_CHANGE,
         WriteKind::SpouseDeath => m::WRITE_KIND_SPOUSE_DEATH,
+        WriteKind::AnnulBirth => m::WRITE_KIND_ANNUL_BIRTH,
+        WriteKind::RenumberAct => m::WRITE_KIND_RENUMBER_ACT,
         WriteKind::Deregistration => m::WRITE_KIND_DEREGISTRATION,
         WriteKind::ChangeRequest => m::WRITE_KIND_CHANGE_REQUEST,
         WriteKind::Unspecified => m::WRITE_KIND_UNSPECIFIED,

@@ -14,8 +14,8 @@ use dancu::proto::registry::write::Write as Kind;
 use dancu::proto::registry::{
     AccessPolicy, Agency, AssignPersonalId, Attribute, AttributeVerdict, BatchReadPersonsRequest,
     BatchVerifyRequest, CancelPersonalId, CancelUinRequest, ChangeRequestAction, CheckConsentRequest,
-    CheckWriteRequest, Claim, CommitBatchRequest, CommitEventRequest, ConsentRecord, CountEventsRequest,
-    CountPopulationRequest, CreatePerson, CreatePersonRequest, Credential, CredentialKey,
+    CheckWriteRequest, Claim, CommitBatchRequest, CommitEventRequest, ConsentRecord, CountActsRequest,
+    CountEventsRequest, CountPopulationRequest, CreatePerson, CreatePersonRequest, Credential, CredentialKey,
     CredentialStatusRequest, CredentialType, Death, DecideChangeRequestRequest, DiscloseAccessesRequest,
     EidLevel, Event, FindPersonsRequest, FollowRequest, GenerateUinRequest, GetChangeRequestRequest,
     GrantConsentRequest, ImportRequest, IssueCredentialRequest, LegalBasis, ListActsRequest,
@@ -176,6 +176,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
 fn messages_of_communes(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
     let (context, key) = (|| Some(context.clone()), || Some(api::by_uid(uid)));
     vec![
+        ("Office/CountActs", CountActsRequest { context: context(), year: 2026 }.encode_to_vec().into()),
         ("Office/ListActs", ListActsRequest { context: context(), ..Default::default() }.encode_to_vec().into()),
         ("Residents/ListResidents", ListResidentsRequest { context: context(), commune_code: "00004".to_owned(), ..Default::default() }.encode_to_vec().into()),
         ("ChangeRequests/SubmitChangeRequest", SubmitChangeRequestRequest { context: context(), key: key(), fields: vec![PersonField::BirthName.into()], evidence: "a passport".to_owned(), ..Default::default() }.encode_to_vec().into()),

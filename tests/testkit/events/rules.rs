@@ -45,6 +45,8 @@ pub(super) fn decide(world: &World, write: &Write) -> Option<(u64, BTreeMap<u64,
             Life::Recognition(_)
             | Life::NationalityChange(_)
             | Life::Deregistration(_)
+            | Life::AnnulBirth(_)
+            | Life::RenumberAct(_)
             | Life::SpouseDeath(_) => None,
         },
         Kind::SetStatus(s) => {

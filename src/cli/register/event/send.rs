@@ -56,7 +56,7 @@ async fn check(submit: Submit, change: &Change, output: &Output) -> Result<ExitC
     let as_json = || {
         let unusual: Vec<&str> = response.unusual().map(json::word).collect();
         let meta = response.meta.as_ref().map(meta_json);
-        json!({ "recorded": false, "would_change": response.changed, "unusual": unusual, "needs_approval": response.needs_approval, "changes": response.changes, "meta": meta })
+        json!({ "recorded": false, "would_change": response.changed, "unusual": unusual, "needs_approval": response.needs_approval, "changes": response.changes, "entry": response.entry, "meta": meta })
     };
     output.result(as_json, || accepted(&response))
 }
@@ -77,5 +77,12 @@ fn accepted(response: &CheckWriteResponse) -> String {
     let approval = response.needs_approval.then(|| localize(m::EVENT_CHECK_NEEDS_APPROVAL));
     let changes =
         (!response.changes.is_empty()).then(|| format!("\n{}", requests::preview_text(&response.changes)));
-    std::iter::once(outcome).chain(warnings).chain(approval).chain(changes).collect::<Vec<_>>().join("\n")
+    let number = response.entry.as_ref().map(dancu_ui::book::new_number);
+    std::iter::once(outcome)
+        .chain(number)
+        .chain(warnings)
+        .chain(approval)
+        .chain(changes)
+        .collect::<Vec<_>>()
+        .join("\n")
 }

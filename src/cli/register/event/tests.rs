@@ -199,7 +199,9 @@ fn incomplete_events_are_refused_with_what_is_missing() {
 }
 
 /// A sample value for each option.
-const SAMPLES: [(&str, &str); 34] = [
+const SAMPLES: [(&str, &str); 36] = [
+    ("new-number", "3"),
+    ("year", "2026"),
     ("name", "Nguyễn Văn An"),
     ("born", "31/01/2026"),
     ("gender", "male"),
@@ -289,7 +291,8 @@ fn forms_have_every_option_and_make_the_events_of_the_command_line() {
             let own = |(name, _): &&(&str, &str)| form.field(name).is_some() && !is_excluded(name);
             let typed = |&(name, value): &(_, _)| match (name, form.kind.as_str()) {
                 ("kind", "annul-fact") => (name, "nationality"),
-                ("number", "annul-fact") => (name, "2"),
+                ("kind", "renumber") => (name, "death"),
+                ("number", "annul-fact" | "renumber") => (name, "2"),
                 _ => (name, value),
             };
             let samples: Vec<_> = SAMPLES.iter().filter(own).map(typed).collect();

@@ -146,6 +146,4 @@ history-timeline = Timeline
 household-scope = Members whom the office may not see, such as those who live outside its area, are not listed.
 record-unavailable = registered, but the record is not available to you
 review-birth-limit = The child joins a household only if the parents share one and you enter no address. If the child lives outside your area, you cannot open its record or print its extract.
-review-own-number = { $number } is read as your office's own number. For another body's document, write its name before the number. An act that is in the register book already keeps its number.
-review-next-number = A new act gets the next number in the register book, NOT the one in this document. To give your own, write it with its year: 12/2026.
 review-hidden-duplicate = That record exists, but you cannot open it. Look in your register book before you register the person again.

@@ -146,6 +146,4 @@ history-timeline = Dòng thời gian
 household-scope = Không liệt kê những thành viên mà cơ quan không được xem, chẳng hạn người cư trú ngoài địa bàn.
 record-unavailable = đã đăng ký, nhưng bạn không xem được hồ sơ
 review-birth-limit = Trẻ chỉ được ghi vào hộ khi cha mẹ cùng một hộ và bạn không nhập nơi thường trú. Nếu trẻ thường trú ngoài địa bàn, bạn sẽ không xem được hồ sơ và không in được bản trích của trẻ.
-review-own-number = { $number } được hiểu là số của chính cơ quan. Nếu là giấy tờ của nơi khác, hãy ghi tên giấy tờ trước số. Việc đã có trong sổ hộ tịch vẫn giữ số cũ.
-review-next-number = Việc mới sẽ nhận số tiếp theo trong sổ hộ tịch, KHÔNG lấy số của giấy tờ này. Muốn tự ghi số, hãy ghi kèm năm: 12/2026.
 review-hidden-duplicate = Hồ sơ đó có tồn tại, nhưng bạn không xem được. Hãy tra sổ hộ tịch của cơ quan trước khi đăng ký lại người này.

@@ -44,6 +44,7 @@ pub const GROUPS: [(Text, &[&str]); 4] = [
             "current_residence",
             "absence",
             "unconfirmed_provinces",
+            "registering_unit",
             "residence_file_no",
             "household_role",
             "phone_numbers",

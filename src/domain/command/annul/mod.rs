@@ -1,4 +1,4 @@
-//! Corrects mistakes: annuls a fact or a merge, and revives a cancelled personal id.
+//! Corrects mistakes: annuls a fact, a birth or a merge, and revives a cancelled personal id.
 //!
 //! An annulment never rewrites the earlier versions of a record. It writes a new version, which states what was annulled and on
 //! what grounds (`PersonRow.annuls`). An annulled [fact](crate::facts) stays in the row with those grounds, and the record is
@@ -15,9 +15,10 @@
 //!
 //! # Deliberately absent
 //!
-//! * Annulling a birth or a correction of personal details. Deactivate the record with `SetPersonStatus`, or correct it again.
+//! * Annulling a correction of personal details. Correct it again.
 //! * Annulling an annulment. Record the event again.
 
+mod birth;
 mod death;
 mod fact;
 mod family;
@@ -33,6 +34,7 @@ pub(crate) mod tests;
 
 use std::borrow::Cow;
 
+pub(crate) use self::birth::annul as birth;
 pub(crate) use self::death::{annul as death, reinstate};
 pub(crate) use self::fact::annul as fact;
 pub(crate) use self::family::annul_marriage as marriage;

@@ -18,6 +18,7 @@ use crate::command::transaction::links::{link, linked, relation, remove};
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::exists_today;
 use crate::law::WOMAN_MARRIES;
+use crate::level::VERSION_7;
 use crate::{date, facts, units};
 
 /// Records a birth.
@@ -46,13 +47,17 @@ pub(crate) fn birth<V: View>(people: &mut Drafts<'_, V>, birth: &Birth) -> Step<
     inheritance::descent(people, uid);
     inheritance::nationality(people, uid)?;
     inheritance::residence(people, uid)?;
-    let today = date::day_in_viet_nam(people.stamp.counters.time_ms);
+    let stamp = people.stamp;
+    let today = date::day_in_viet_nam(stamp.counters.time_ms);
     let child = people.edit(uid);
     if child.marital_status() == MaritalStatus::Unspecified && younger(child, WOMAN_MARRIES, &today) {
         child.set_marital_status(MaritalStatus::NeverMarried);
     }
     if child.birth_registration_place.is_none() {
         child.birth_registration_place = registration_place(&child.personal_id);
+    }
+    if stamp.counters.level >= VERSION_7 {
+        child.registering_unit = stamp.origin.permissions.registering_unit(child);
     }
 
     for holder in people.drafts().keys().copied().collect::<Vec<_>>() {

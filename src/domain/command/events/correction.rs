@@ -2,19 +2,23 @@
 
 use dancu_messages::api;
 use dancu_proto::error::reject;
-use dancu_proto::registry::{Correction, ErrorReason, Gender, PartialDate, Person, WriteKind};
+use dancu_proto::registry::{ActParty, Correction, ErrorReason, Gender, PartialDate, Person, WriteKind};
 
 use crate::command::records::numbers;
-use crate::command::rules::{aliases, couple};
+use crate::command::rules::{act, aliases, book, couple};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
-use crate::{facts, identifier};
+use crate::level::VERSION_7;
+use crate::{facts, identifier, matching};
 
 /// Records a correction. The active id is cancelled if it contradicts the corrected record (decree 70/2024/ND-CP article 11).
 /// Otherwise it is kept, for example if the gender changes from or to unknown.
 pub(crate) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correction) -> Step<V> {
     let c = correction;
     let uid = people.name(c.person.as_ref(), "correction.person", "correction")?;
+    if is_repeat(people, uid, c)? {
+        return Ok(());
+    }
     if c.birth_date.is_some() && people.has_current_rules() {
         redate_birth(people, uid, c.birth_date)?;
     }
@@ -47,6 +51,26 @@ pub(crate) fn correct<V: View>(people: &mut Drafts<'_, V>, correction: &Correcti
             Err(reject(ErrorReason::EventConflict, field, detail).into())
         }
     }
+}
+
+/// Whether the office's book has this correction under this document. Sending it again must not undo a later one.
+fn is_repeat<V: View>(people: &Drafts<'_, V>, uid: u64, correction: &Correction) -> Step<V, bool> {
+    if people.stamp.counters.level < VERSION_7 || !act::has_document(people) {
+        return Ok(false);
+    }
+
+    let name = correction.birth_name.as_ref().map(matching::full_name);
+    let has_its_values = |party: &ActParty| {
+        name.as_ref().is_none_or(|name| *name == party.name)
+            && correction.birth_date.is_none_or(|date| Some(date) == party.birth_date)
+            && [0, party.gender].contains(&correction.gender)
+    };
+    Ok(book::acts_of(people.view, uid)?.iter().any(|act| {
+        act.kind() == WriteKind::Correction
+            && act.agency_id == book::office(people.stamp)
+            && act::has_this_document(people, &act.document)
+            && act.parties.first().is_some_and(has_its_values)
+    }))
 }
 
 /// Gives the facts that began with a person's birth its new date, among the parents' facts too.

@@ -1,14 +1,16 @@
 //! Records a death, or a declaration that a person is missing.
 
 use dancu_messages::api;
-use dancu_proto::registry::{Death, Doubt, EidState, ErrorReason, FactKind, HouseholdRole, PersonField};
+use dancu_proto::registry::{
+    Death, Doubt, EidState, ErrorReason, FactKind, HouseholdRole, PartialDate, PersonField,
+};
 
 use crate::command::rules::act::{self, Act, Likeness};
 use crate::command::rules::chronology::{has_activity_after, has_married_after, precedes_death};
-use crate::command::rules::{couple, household, spouse};
+use crate::command::rules::{couple, household, observation, spouse};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
-use crate::date::surely_before;
+use crate::date::{self, surely_before};
 use crate::facts;
 
 /// The lock reason for the account of a dead person. It is stored and compared, so it must not come from the catalog, which may be
@@ -21,8 +23,13 @@ const PERSON: &str = "death.person";
 pub(crate) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<V> {
     let uid = people.find(death.person.as_ref(), PERSON, PERSON)?;
     people.not_in_future(death.on.as_ref(), "death.on")?;
-    let (on, all) = (death.on.unwrap_or_default(), people.facts(uid));
+    let on = death.on.unwrap_or_default();
     let kind = if death.missing { FactKind::Missing } else { FactKind::Death };
+    if !death.missing {
+        replace_observed_death(people, uid, &on);
+    }
+
+    let all = people.facts(uid);
     // A second date of death is more often another person's than a correction, so it needs the document.
     let other = if death.missing { Likeness::Adjoining } else { Likeness::Related };
     let act = match act::identify(people, (&all, kind), |_, it| {
@@ -61,6 +68,22 @@ pub(crate) fn death<V: View>(people: &mut Drafts<'_, V>, death: &Death) -> Step<
         LOCKED_BECAUSE.clone_into(&mut account.lock_reason);
     }
     couple::settle_death(people, uid, PERSON)
+}
+
+/// Makes room for a death that an import or an update has stated with the same date or none, or whose fact the event names.
+fn replace_observed_death<V: View>(people: &mut Drafts<'_, V>, uid: u64, on: &PartialDate) {
+    if !people.get(uid).is_dead() {
+        return;
+    }
+    let all = people.facts(uid);
+    let Some(position) = facts::last(&all, FactKind::Death) else { return };
+
+    let held = &all[position];
+    let agrees = people.corrects == 0 && held.since.is_none_or(|since| date::compare(&since, on).0.is_eq());
+    if (agrees || held.number == people.corrects) && observation::is_observation(people, uid, held) {
+        people.corrects = 0;
+        observation::replace(people, uid, position);
+    }
 }
 
 /// Warns if a drafted person leaves a household whose head they are, and in which others stay.

@@ -11,13 +11,14 @@ use dancu_proto::registry::{
 
 use crate::command::rules::act::{self, Act, Likeness};
 use crate::command::rules::age::check_marriage_age;
+use crate::command::rules::observation;
 use crate::command::rules::{checks, couple, parties, spouse};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::links::is_link;
 use crate::command::view::{Step, Stop, View};
 use crate::date::surely_before;
 use crate::matching::VIETNAMESE;
-use crate::{date, facts};
+use crate::{date, facts, text};
 
 const ON: &str = "marriage.on";
 
@@ -119,6 +120,15 @@ fn recorded<V: View>(people: &mut Drafts<'_, V>, side: &Side, on: &PartialDate) 
             if likeness[held] == Some(Likeness::Adjoining) && !facts::begins_after(&all[held], on) =>
         {
             Stop::rejected(ErrorReason::EventConflict, ON, api::MARRIAGE_OTHER_DOCUMENT)
+        }
+        // A spouse without a record, whom a list has named.
+        Act::Repeat(held)
+            if all[held].other_uid == 0
+                && all[held].ends.is_empty()
+                && observation::is_observation(people, side.uid, &all[held]) =>
+        {
+            observation::replace(people, side.uid, held);
+            Ok(None)
         }
         act => Ok(act.held()),
     }
@@ -332,6 +342,9 @@ fn end_previous<V: View>(
         (None, Some(end)) if end.cause == EndCause::Death || lasted_beyond(&all, &all[position], &on) => {
             return Stop::rejected(ErrorReason::EventConflict, field, api::MARRIAGE_OVERLAPS);
         }
+        (None, Some(end)) if end.cause == EndCause::Remarriage && people.may_warn(&[]) => {
+            people.doubts.push((Doubt::UnendedMarriage, field));
+        }
         (None, Some(end))
             if end.on.is_none_or(|end| surely_before(&on, &end)) && end.cause != EndCause::Removed =>
         {
@@ -381,7 +394,16 @@ fn implied_end<V: View>(
         }
         return Ok(Some((EndCause::Replaced, None)));
     };
-    if other.is_some_and(|other| spouse::names(stated, people.get(other))) {
+    let is_same_person = match other {
+        Some(other) => spouse::names(stated, people.get(other)),
+        // A list describes a spouse who has no record in less detail than a certificate.
+        None => {
+            observation::is_observation(people, side.uid, previous)
+                && text::folded(&stated.name) == text::folded(&side.spouse.name)
+                && [&String::new(), &side.spouse.personal_id].contains(&&stated.personal_id)
+        }
+    };
+    if is_same_person {
         return Ok(Some((EndCause::Replaced, None)));
     }
     let deceased = spouse::record_of(people, stated)?.filter(Person::is_dead);

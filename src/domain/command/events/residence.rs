@@ -27,9 +27,9 @@ use dancu_proto::registry::{
 use super::death::warn_if_head_leaves;
 use super::stay;
 use crate::command::rules::act::{self, Act, Likeness};
-use crate::command::rules::checks;
 use crate::command::rules::chronology::precedes_death;
 use crate::command::rules::household::{PreviousHead, has_head, members, update_roles};
+use crate::command::rules::{checks, observation};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::{exists_today, is_one_home, is_same_home};
@@ -80,8 +80,9 @@ pub(crate) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         if is_elsewhere(&before.permanent_residence) && is_elsewhere(&change.to) {
             return Stop::rejected(ErrorReason::EventConflict, "move.to", api::MOVE_ELSEWHERE);
         }
-        if record_home(people, change, &before, role)? && !before.is_dead() {
-            present.push((before, role));
+        let origin = observation::before_move(people, uid, change);
+        if record_home(people, change, &origin, role)? && !before.is_dead() {
+            present.push((origin, role));
         } else if people.get(uid).permanent_residence != before.permanent_residence {
             follow_with_current_residence(people.edit(uid), &before);
         }
@@ -103,9 +104,14 @@ fn record_home<V: View>(
         .as_ref()
         .zip(change.to.as_ref())
         .is_some_and(|(home, to)| is_same_home(home, to));
+    // A change of household at one address is a fact of its own, so that it can be annulled alone.
+    let files = [&person.residence_file_no, &change.residence_file_no];
+    let splits = files[0] != files[1]
+        && files.iter().all(|file| !file.is_empty())
+        && facts::last(&all, HOME).is_some_and(|home| !act::is_documented_in(people, &all[home]));
     match &change.since {
         Some(since) => checks::move_date(people, person, since, SINCE)?,
-        None if stays && people.corrects == 0 => return Ok(true),
+        None if stays && !splits && people.corrects == 0 => return Ok(true),
         None => {}
     }
     // A birth date may be a day ahead of the clock, because of time zones.

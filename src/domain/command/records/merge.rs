@@ -115,6 +115,7 @@ fn dropped_fields(survivor: &Person, duplicate: &Person) -> impl Iterator<Item =
         // These qualify another field.
         permanent_residence_since: _,
         unconfirmed_provinces: _,
+        registering_unit: _,
         household_role: _,
         // These describe the record, not the person.
         uid: _,

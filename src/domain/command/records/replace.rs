@@ -3,17 +3,14 @@
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    Doubt, ErrorReason, Fact, FactKind, MaritalStatus, PatchPerson, Person, PersonField, Rejection,
-    UpdatePerson, WriteKind,
+    ErrorReason, Fact, FactKind, MaritalStatus, PatchPerson, Person, Rejection, UpdatePerson, WriteKind,
 };
 use dancu_proto::store::PersonRow;
 
-use crate::command::rules::{act, aliases, couple, protected_fields};
+use crate::command::rules::{act, aliases, couple, listed, protected_fields};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::is_same_home;
-use crate::date::{surely_before, years_after};
-use crate::facts::homes;
 use crate::fields::RESIDENCE_SINCE;
 use crate::{facts, patch};
 
@@ -41,6 +38,9 @@ pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
         settle_move_date(before.as_deref(), record);
     }
     keep(before.as_deref(), record, paths.iter().any(|path| protected_fields::may_be_at(path)))?;
+    if people.stamp.origin.context.from_list && people.has_current_rules() {
+        listed::check(people, uid)?;
+    }
     follow_up(people, uid)
 }
 
@@ -116,22 +116,10 @@ fn check_recorded_acts<V: View>(people: &mut Drafts<'_, V>, uid: u64, stored: &[
             act::may_correct(people, old.recorded.as_ref())?;
         }
     }
-    // A list that still says "married" within a year after the end has most likely missed it.
-    let mut marriages = facts::valid(&all, FactKind::Marriage).map(|(_, it)| it).rev();
-    if let (Some(listed), Some(previous)) = (marriages.next(), marriages.next())
-        && facts::revision(listed) == people.stamp.revision
-        && listed.since.is_none()
-        && let Some(ended) = facts::end_of(&all, previous).and_then(|end| end.on)
-        && !surely_before(&years_after(&ended, 1), &facts::known_from(listed))
-        && people.may_warn(&[])
-        && people.stamp.origin.permissions.reads_history()
-    {
-        people.doubts.push((Doubt::EndedMarriage, "person.marital_status"));
-    }
     Ok(())
 }
 
-/// Compares a new permanent residence with the stored facts, which may date it, or show that the person has left it.
+/// Compares a new permanent residence with the stored facts, which may date it.
 fn observe_home<V: View>(people: &mut Drafts<'_, V>, uid: u64, stored: &[Fact]) {
     let person = people.get(uid);
     let Some(home) = &person.permanent_residence else { return };
@@ -139,13 +127,6 @@ fn observe_home<V: View>(people: &mut Drafts<'_, V>, uid: u64, stored: &[Fact]) 
     let is_known = stored
         .iter()
         .any(|it| it.since.is_some() && it.address.as_ref().is_some_and(|it| is_same_home(it, home)));
-    if !is_dated
-        && homes::has_left(stored, home)
-        && people.may_warn(&[PersonField::PermanentResidence])
-        && people.stamp.origin.permissions.reads_history()
-    {
-        people.doubts.push((Doubt::FormerAddress, "person.permanent_residence"));
-    }
     if is_dated || is_known {
         people.set_facts(uid, people.facts(uid));
     }

@@ -140,12 +140,13 @@ pub(crate) fn has_document<V: View>(people: &Drafts<'_, V>) -> bool {
 
 /// Whether a source has the event's document, ignoring case, diacritics and spaces.
 pub(crate) fn is_same_document<V: View>(people: &Drafts<'_, V>, held: Option<&FactSource>) -> bool {
+    held.is_some_and(|held| has_this_document(people, &held.document))
+}
+
+/// Like [`is_same_document`], for the document alone.
+pub(crate) fn has_this_document<V: View>(people: &Drafts<'_, V>, document: &str) -> bool {
     let letters = |document| text::plain(document).filter(|it| !it.is_whitespace());
-    has_document(people)
-        && people
-            .source
-            .zip(held)
-            .is_some_and(|(new, held)| letters(&new.document).eq(letters(&held.document)))
+    has_document(people) && people.source.is_some_and(|new| letters(&new.document).eq(letters(document)))
 }
 
 /// Whether an event of this kind with the same document has recorded or corrected a fact.

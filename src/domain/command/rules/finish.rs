@@ -25,15 +25,7 @@ use crate::{facts, validate};
 pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
     let drafted: BTreeSet<u64> = people.drafts.keys().copied().collect();
     let kept = people.get(people.first).record_revision;
-    let (force_version, has_current_rules) = (&people.force_version, people.has_current_rules());
-    people.drafts.retain(|uid, draft| {
-        draft.changed = Fields::changed(draft.before(), &draft.after);
-        if has_current_rules && draft.changed.has(PersonField::Relations) {
-            draft.keep_order_of_relations();
-            draft.changed = Fields::changed(draft.before(), &draft.after);
-        }
-        force_version.contains(uid) || draft.facts.is_some() || draft.changed != Fields::NONE
-    });
+    retain_changed(&mut people);
     for draft in people.drafts.values_mut() {
         if let Some(source) = people.source {
             add_source(draft, source);
@@ -64,8 +56,13 @@ pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         after.record_revision = revision;
         // These fields describe the request, not the new version, so they are not stored.
         let context = people.stamp.origin.context.clone();
-        let written_by =
-            RequestContext { seen_revision: 0, interactive: false, fills_only: false, ..context };
+        let written_by = RequestContext {
+            seen_revision: 0,
+            interactive: false,
+            fills_only: false,
+            from_list: false,
+            ..context
+        };
         let is_earlier = |ms: &u64| day_in_viet_nam(*ms) != day_in_viet_nam(people.stamp.counters.time_ms);
         let row = PersonRow {
             opened_at_ms: previous.as_deref().map(facts::opened_at).filter(is_earlier).unwrap_or_default(),
@@ -86,8 +83,25 @@ pub(crate) fn finish<V: View>(mut people: Drafts<'_, V>) -> Step<V, Applied> {
         new_personal_id: people.new_personal_id,
         others,
         unusual,
+        entry: None,
     };
     Ok(Applied { written, created, effects, drafted })
+}
+
+/// Drops the drafts that need no new version, and notes the changed fields of the others.
+fn retain_changed<V: View>(people: &mut Drafts<'_, V>) {
+    let (force_version, has_current_rules) = (&people.force_version, people.has_current_rules());
+    people.drafts.retain(|uid, draft| {
+        if draft.after.permanent_residence.is_some() {
+            draft.after.registering_unit.clear();
+        }
+        draft.changed = Fields::changed(draft.before(), &draft.after);
+        if has_current_rules && draft.changed.has(PersonField::Relations) {
+            draft.keep_order_of_relations();
+            draft.changed = Fields::changed(draft.before(), &draft.after);
+        }
+        force_version.contains(uid) || draft.facts.is_some() || draft.changed != Fields::NONE
+    });
 }
 
 fn add_source(draft: &mut Draft, source: &Provenance) {

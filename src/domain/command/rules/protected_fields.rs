@@ -48,6 +48,7 @@ pub(crate) fn keep(before: &Person, after: &mut Person) -> Result<(), Rejection>
     }
     after.protections.clone_from(&before.protections);
     after.unconfirmed_provinces.clone_from(&before.unconfirmed_provinces);
+    after.registering_unit.clone_from(&before.registering_unit);
     keep_links(before, after)?;
     default_physical_status(Some(before), after)
 }
@@ -102,6 +103,7 @@ pub(crate) fn stated(person: &Person) -> Person {
         eid_account: None,
         protections: Vec::new(),
         unconfirmed_provinces: Vec::new(),
+        registering_unit: String::new(),
         ..person.clone()
     }
 }

@@ -11,11 +11,12 @@ use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
     Adoption, AnnulFact, AnnulMerge, Attribute, Correction, CredentialStatus, CredentialType, Doubt,
     ErrorReason, Event, FactKind, Gender, HouseholdRole, MaritalStatus, Move, Mover, Person, RelatedPerson,
-    RelationKind, ResidenceKind, SpouseDeath, Verdict, change_credential,
+    RelationKind, RequestContext, ResidenceKind, SpouseDeath, Verdict, change_credential,
 };
 use dancu_testkit::fixtures::context;
 
 use super::households::{self, at};
+use super::life_events::run_as;
 use super::life_events::{event, key, merge, run};
 use super::marriages::{dies, marries, marries_unregistered};
 use super::model::Register;
@@ -70,6 +71,10 @@ fn annuls_divorce(uid: u64) -> Kind {
 
 fn annuls_merge(uid: u64) -> Kind {
     event(Life::AnnulMerge(AnnulMerge { duplicate: key(uid), grounds: grounds(), household: None }))
+}
+
+fn of_list() -> RequestContext {
+    RequestContext { from_list: true, ..context() }
 }
 
 #[test]
@@ -174,7 +179,10 @@ fn observation_makes_only_the_time_since_the_last_act_unknown() {
         ["2010-01-01", "2020-01-01", "2026-06-15"].map(|day| verdict(r, 1, lives_at("Số 4"), day))
     };
     assert_eq!(verdicts(&r), [NoMatch, NotAvailable, Match]);
-    assert_eq!(doubts(&mut r, context(), lists(1, "Số 2")), [Doubt::FormerAddress]);
+    assert_eq!(
+        refused(&run_as(&mut r, of_list(), lists(1, "Số 2"))),
+        (EventConflict, "person.permanent_residence")
+    );
     assert_eq!(doubts(&mut r, context(), moves(1, "Số 4", "2018")), NONE);
     assert_eq!(
         (verdicts(&r), record(&r, 1).permanent_residence_since),
@@ -417,7 +425,8 @@ fn outdated_entry_does_not_replace_a_hidden_address() {
     for write in [to("Số 2"), to("Số 3"), super::protections::hide(1)] {
         applied(&run(&mut r, write));
     }
-    for write in [lists(1, "Lan"), to("Số 2"), moves(1, "Số 3", "2024")] {
+    applied(&super::reach::send_as(&mut r, of_list(), lists(1, "Lan")));
+    for write in [to("Số 2"), moves(1, "Số 3", "2024")] {
         applied(&super::reach::send(&mut r, write));
         assert_eq!(
             (record(&r, 1).permanent_residence, record(&r, 1).permanent_residence_since),
@@ -432,7 +441,10 @@ fn outdated_list_neither_drops_nor_revives_a_marriage() {
     let lists = |uid, path| patch(Key::PersonUid(uid), &[path], row.clone(), 0).write.unwrap();
     let mut r =
         after([marries(1, 2, "1990"), divorces(1, 2, "2026-05"), marries_unregistered(3, "Mai", "1990")]);
-    assert_eq!(doubts(&mut r, context(), lists(1, "marital_status")), [Doubt::EndedMarriage]);
+    assert_eq!(
+        refused(&run_as(&mut r, of_list(), lists(1, "marital_status"))),
+        (EventConflict, "person.marital_status")
+    );
     assert_eq!(refused(&run(&mut r, lists(3, "relations"))), (EventConflict, "person.relations"));
 }
 

@@ -2,9 +2,11 @@
 
 mod acts;
 pub(super) mod audit;
+mod books;
 pub(super) mod consequences;
 pub(super) mod households;
 pub(super) mod life_events;
+mod lists;
 pub(super) mod marriages;
 pub(super) mod model;
 pub(super) mod notices;

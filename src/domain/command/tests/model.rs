@@ -1,5 +1,6 @@
 //! An in-memory registry for tests. It applies the changes that each command computes, and then checks the invariants.
 
+use dancu_proto::registry::CivilAct;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use dancu_proto::store::{
 };
 use dancu_testkit::fixtures::context;
 
+use crate::book::Index;
 use crate::command::decide;
 use crate::command::view::{Alias, Counters, Decision, Effect, View, aliases_of, revision_of, uid_of};
 use crate::policy::{Policies, PolicyKey};
@@ -65,6 +67,11 @@ impl View for Register {
 
     fn audit_log(&self, node_id: u64) -> Result<Option<AuditLogRow>, Infallible> {
         Ok(self.audit_logs.get(&node_id).cloned())
+    }
+
+    fn book_index(&self, index: Index<'_>, prefix: &str) -> Result<Vec<(String, CivilAct)>, Infallible> {
+        let rows = index.rows_in(&self.policy_rows, prefix);
+        Ok(rows.filter_map(|(position, act)| Some((position, act?))).collect())
     }
 
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, Infallible> {

@@ -22,7 +22,8 @@ pub(crate) fn home(province: &str) -> Option<Address> {
 }
 
 fn confirming() -> RequestContext {
-    RequestContext { confirmed: (1..32).filter(|it| Doubt::try_from(*it).is_ok()).collect(), ..context() }
+    let confirmed = (1..32).filter(|it| Doubt::try_from(*it).is_ok()).chain([Doubt::BackdatedMove.into()]);
+    RequestContext { confirmed: confirmed.collect(), ..context() }
 }
 
 /// A registry of these people, and an agency of these provinces that may read and write everything and has these further rights.

@@ -2,17 +2,18 @@
 //! a list of dated values and uses none of the rules.
 //!
 //! There are few addresses, people and days, so people move back, marry each other again, and share dates. Reports arrive years
-//! late, twice, misdated or false, true lists without dates arrive between them, and one person has two records.
+//! late, twice, misdated or false, true lists without dates arrive between them, and one person has two records. In the end, every
+//! act is resent, and outdated and respelled lists arrive. The register books must have each act once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::event::Event as Life;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    AnnulFact, AnnulMerge, Attribute, Doubt, FactKind, Gender, MaritalStatus, Person, RelatedPerson,
-    RelationKind, RequestContext, Verdict,
+    AnnulFact, AnnulMerge, Attribute, CivilAct, Doubt, FactKind, Gender, MaritalStatus, Person,
+    RelatedPerson, RelationKind, RequestContext, Verdict, Write, WriteKind,
 };
 use dancu_testkit::fixtures::context;
 use dancu_testkit::seeds::{search, seeds};
@@ -22,15 +23,19 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
 use super::acts::moves;
+use super::books::{entries, names};
 use super::households::at;
 use super::life_events::{event, key, merge, run_as};
+use super::lists::list;
 use super::marriages::{dies, marries};
 use super::model::Register;
 use super::timelines::{citizen, deregisters, divorces, documented, facts_of, lives_at, verdict};
 use super::warnings::{date, register};
 use super::{patch, random_events, record};
 use crate::command::annul::tests::grounds;
+use crate::consistency::is_same_home;
 use crate::date::end_in_viet_nam;
+use crate::event_kind::EventKind;
 
 const SEEDS: u64 = 200;
 /// The men have odd uids.
@@ -66,6 +71,8 @@ struct Village {
     post: Vec<(u32, Report)>,
     /// The record under which the offices know person 1.
     alias: u64,
+    /// The true events, each with its document and its day.
+    acts: Vec<(Kind, String, String)>,
 }
 
 impl Village {
@@ -79,6 +86,7 @@ impl Village {
             truth: BTreeMap::new(),
             post: Vec::new(),
             alias: 1,
+            acts: Vec::new(),
         };
         for (uid, spouse) in [(3, 4), (4, 3)] {
             village.now.insert(uid, State { status: MaritalStatus::Married, spouse, ..state });
@@ -117,6 +125,7 @@ impl Village {
     fn report(&mut self, year: u32, on: impl Fn(&str) -> Kind) {
         let document = format!("{}/{year}", self.post.len());
         let on = |day| documented(on(&format!("{year}-{day}")), &document);
+        self.acts.push((on("03-04"), document.clone(), format!("{year}-03-04")));
         let arrives = year + self.random.random_range(0..12_u32).saturating_sub(6);
         let misdated = self.random.random_ratio(1, 8).then(|| on("03-14").into());
         self.post.push((arrives, Report::Act(misdated, on("03-04"))));
@@ -265,6 +274,70 @@ fn examine(r: &Register, village: &Village) -> Result<(), String> {
     Ok(())
 }
 
+/// Resends every act, and sends a list of each earlier year in two spellings. None of them may change a record.
+fn send_again(r: &mut Register, village: &Village) -> Result<(), String> {
+    let records = |r: &Register| -> Vec<_> {
+        (1..=PEOPLE)
+            .map(|uid| Person { record_revision: 0, provenance: Vec::new(), ..record(r, uid) })
+            .collect()
+    };
+    let before = records(r);
+
+    for (write, ..) in &village.acts {
+        run_as(r, context(), write.clone());
+    }
+    for (&(uid, _), state) in village.truth.iter().filter(|(_, state)| !state.is_dead) {
+        let Some(home) = state.home else { continue };
+        let has_moved =
+            village.truth.iter().any(|((other, _), then)| *other == uid && then.home != state.home);
+        let respelled = has_moved.then(|| format!("{home} phố Hàng Gai"));
+        for home in respelled.iter().map(String::as_str).chain([home]) {
+            let held = record(r, uid);
+            // More detail about the present home fills a gap.
+            let new = at("00070", home);
+            if !new
+                .as_ref()
+                .zip(held.permanent_residence.as_ref())
+                .is_some_and(|(new, held)| is_same_home(new, held))
+            {
+                list(r, Person { permanent_residence: new, ..held.clone() });
+            }
+            list(r, Person { marital_status: state.status.into(), ..held });
+        }
+    }
+    if records(r) == before {
+        Ok(())
+    } else {
+        Err(format!("changed:\n{}\n{}", json!(before), json!(records(r))))
+    }
+}
+
+/// Compares the entries that count with the true marriages, divorces and deaths.
+fn examine_books(r: &Register, village: &Village) -> Result<(), String> {
+    for (kind, parties) in [(WriteKind::Marriage, 2), (WriteKind::Divorce, 2), (WriteKind::Death, 1)] {
+        let is_of_kind = |write: &Kind| {
+            EventKind::of_write(&Write { write: Some(write.clone()) }).is_some_and(|it| it.write == kind)
+        };
+        let acts = village.acts.iter().filter(|(write, ..)| is_of_kind(write));
+        let truth: BTreeSet<_> =
+            acts.map(|(_, document, day)| (document.clone(), day.clone(), parties)).collect();
+
+        let counted: Vec<_> = entries(r, kind).into_iter().filter(|act| !act.annulled).collect();
+        let described = |act: &CivilAct| {
+            let named = names(act).into_iter().filter(|name| !name.is_empty()).count();
+            (act.document.clone(), act.on.unwrap_or_default().to_string(), named)
+        };
+        let found: BTreeSet<_> = counted.iter().map(described).collect();
+        if found != truth || counted.len() != truth.len() {
+            return Err(format!(
+                "the book of {kind:?} has {} entries {found:?}, not {truth:?}",
+                counted.len()
+            ));
+        }
+    }
+    Ok(())
+}
+
 #[test]
 #[ignore = "slow"]
 fn verdicts_are_true_however_the_events_are_reported() {
@@ -284,7 +357,7 @@ fn verdicts_are_true_however_the_events_are_reported() {
         }
         if let Some((_, Report::Act(_, write))) = village.post.first() {
             let all: Vec<_> = (1..=DUPLICATE).map(|uid| facts_of(&r, uid)).collect();
-            let write = dancu_proto::registry::Write { write: Some(write.clone()) };
+            let write = Write { write: Some(write.clone()) };
             return Err(format!(
                 "never accepted: {}\n{:?}\n{}",
                 json!(write),
@@ -296,6 +369,10 @@ fn verdicts_are_true_however_the_events_are_reported() {
         let apart = all(&r);
         assert!(village.post.is_empty() && insist(&mut r, merge(1, DUPLICATE)));
         examine(&r, &village)?;
+        examine_books(&r, &village)?;
+        let mut again = r.clone();
+        send_again(&mut again, &village)?;
+        examine_books(&again, &village)?;
         assert!(insist(
             &mut r,
             event(Life::AnnulMerge(AnnulMerge {

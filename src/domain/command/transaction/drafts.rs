@@ -20,7 +20,7 @@ use dancu_proto::registry::{
 use dancu_proto::store::PersonRow;
 
 use super::context::WriteContext;
-use crate::command::view::{Alias, Step, Stop, View, next};
+use crate::command::view::{Alias, Effect, Step, Stop, View, next};
 use crate::event_kind::EventKind;
 use crate::fields::Fields;
 use crate::level::has_current_rules;
@@ -62,6 +62,8 @@ pub(crate) struct Drafts<'a, V: View> {
     pub(crate) blocking: Vec<Doubt>,
     /// People who get a new version even when their record does not change.
     pub(crate) force_version: BTreeSet<u64>,
+    /// The rows of the register books that the write changes.
+    pub(crate) rows: Vec<Effect>,
     /// The personal id that the write generated, for the reply.
     pub(crate) new_personal_id: String,
     /// All drafts. They are boxed because a B-tree node allocates space for eleven values, and a draft takes two kilobytes.
@@ -129,6 +131,7 @@ impl<'a, V: View> Drafts<'a, V> {
             doubts: Vec::new(),
             blocking: Vec::new(),
             force_version: BTreeSet::new(),
+            rows: Vec::new(),
             new_personal_id,
             drafts: BTreeMap::new(),
             first: 0,

@@ -24,13 +24,14 @@ use std::cell::Cell;
 use std::sync::Arc;
 
 use dancu_proto::registry::{
-    Fact, FactKind, FactSource, PartialDate, Person, ProtectionKind, RelationKind, TemporaryResidence,
-    WriteKind,
+    CivilAct, Fact, FactKind, FactSource, PartialDate, Person, ProtectionKind, RelationKind,
+    TemporaryResidence, WriteKind,
 };
 use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
 
 use super::context::{Applied, WriteContext};
 use super::links::linked;
+use crate::book::Index;
 use crate::command::view::{Alias, Counters, Effect, View, revision_of, uid_of};
 use crate::date::{day_in_viet_nam, surely_before};
 use crate::facts;
@@ -46,6 +47,7 @@ pub(crate) struct Redacted<'a, V> {
     sees_through: bool,
     /// Whether the write replaces no hidden value. A writer who is limited to provinces has no access to such a person.
     fills_only: bool,
+    is_limited_to_units: bool,
     time_ms: u64,
     /// Whether rows have facts in this cluster version.
     has_facts: bool,
@@ -55,16 +57,22 @@ pub(crate) struct Redacted<'a, V> {
 
 impl<'a, V: View> Redacted<'a, V> {
     pub(crate) fn new(stored: &'a V, permissions: &Permissions, counters: Counters) -> Self {
-        let (sees_through, time_ms) = (permissions.sees_protected(), counters.time_ms);
-        let fills_only = permissions.is_of_provinces();
-        let has_facts = has_current_rules(counters.level);
-        Self { stored, sees_through, fills_only, time_ms, has_facts, has_met_protection: Cell::new(false) }
+        Self {
+            stored,
+            sees_through: permissions.sees_protected(),
+            fills_only: permissions.is_of_provinces(),
+            is_limited_to_units: permissions.is_of_provinces(),
+            time_ms: counters.time_ms,
+            has_facts: has_current_rules(counters.level),
+            has_met_protection: Cell::new(false),
+        }
     }
 
     /// The view on which a write is decided.
     pub(crate) fn for_write(stored: &'a V, stamp: &WriteContext<'_>) -> Self {
         let view = Self::new(stored, stamp.origin.permissions, stamp.counters);
-        Self { fills_only: view.fills_only || stamp.origin.context.fills_only, ..view }
+        let context = stamp.origin.context;
+        Self { fills_only: view.fills_only || context.fills_only || context.from_list, ..view }
     }
 
     fn today(&self) -> PartialDate {
@@ -144,9 +152,9 @@ impl<'a, V: View> Redacted<'a, V> {
         let all = facts::of_row(row);
         let visible =
             Visible::of((&all, row.written_at_ms), redaction.unwrap_or_default(), of_relative, |_| false)?;
-        let is_veiled = redaction.is_some() || visible.facts != all;
-        self.has_met_protection.set(self.has_met_protection.get() || is_veiled);
-        Ok(is_veiled.then_some((all, visible)))
+        let is_redacted = redaction.is_some() || visible.facts != all;
+        self.has_met_protection.set(self.has_met_protection.get() || is_redacted);
+        Ok(is_redacted.then_some((all, visible)))
     }
 
     /// Puts the hidden facts back into a row whose record has been restored.
@@ -323,8 +331,7 @@ impl<'a, V: View> Redacted<'a, V> {
     }
 }
 
-/// Whether a written address is one that the person has left, without a new date, or a move that has been corrected or annulled. A
-/// writer who could see that would get a warning.
+/// Whether a written address repeats a move that has been corrected or annulled. A writer who could see that would get a warning.
 fn is_outdated(after: &Person, stored: &[Fact], source: &FactSource) -> bool {
     let Some(address) = &after.permanent_residence else { return false };
     let is_undone = |it: &Fact| {
@@ -337,8 +344,7 @@ fn is_outdated(after: &Person, stored: &[Fact], source: &FactSource) -> bool {
             && (it.undo.iter().any(|undo| undo.superseded.contains(&sent))
                 || (it.annulled.is_some() && facts::digest(it) == sent))
     };
-    (after.permanent_residence_since.is_none() && facts::homes::has_left(stored, address))
-        || stored.iter().any(is_undone)
+    stored.iter().any(is_undone)
 }
 
 /// Removes the written addresses, household and absence that would replace hidden ones.
@@ -369,6 +375,9 @@ fn restore(after: &mut Person, stored: &Person, redaction: Redaction, today: &Pa
         after.household_role = stored.household_role;
     }
     fill(after, stored);
+    if after.permanent_residence.is_none() {
+        after.registering_unit.clone_from(&stored.registering_unit);
+    }
     let written = after.clone();
     join_lists(after, stored, &written, today);
 }
@@ -547,6 +556,19 @@ impl<V: View> View for Redacted<'_, V> {
 
     fn audit_log(&self, node_id: u64) -> Result<Option<AuditLogRow>, V::Error> {
         self.stored.audit_log(node_id)
+    }
+
+    fn book_index(&self, index: Index<'_>, prefix: &str) -> Result<Vec<(String, CivilAct)>, V::Error> {
+        let mut rows = self.stored.book_index(index, prefix)?;
+        if let Index::Person(uid) = index
+            && let Some(row) = self.stored.person(uid)?
+            && let Some(redaction) = self.redaction(&row)?
+        {
+            // An office's own entry would give it access to a person whose whereabouts it must not know.
+            let is_out_of_reach = self.is_limited_to_units && redaction.hides_whereabouts();
+            rows.retain(|(_, act)| !is_out_of_reach && !redaction.seals(act.revision));
+        }
+        Ok(rows)
     }
 
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, V::Error> {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use dancu_messages::Message;
 use dancu_proto::error::reject;
-use dancu_proto::registry::{ErrorReason, Rejection};
+use dancu_proto::registry::{CivilAct, ErrorReason, Rejection};
 use dancu_proto::store::{
     AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow, Reply, reply,
 };
@@ -20,6 +20,7 @@ pub use self::alias::{Alias, aliases_of, leads_to};
 pub use self::empty::Nobody;
 pub use self::overlay::{Layer, Overlay};
 pub(crate) use self::rows::RowAccess;
+use crate::book::Index;
 use crate::policy::{Policies, PolicyKey};
 
 /// Read access to the registry for `decide`. All methods read from one consistent state. An error is a local fault and aborts
@@ -57,6 +58,12 @@ pub trait View {
     /// A row of the policy table. A stored value of another kind than its key's is an error. Rules read typed keys: see
     /// [`crate::rows`].
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, Self::Error>;
+    /// The rows of an index of the register books whose positions begin with `prefix`, in order, each with its position. The default
+    /// suits a view without books.
+    #[doc(hidden)]
+    fn book_index(&self, _index: Index<'_>, _prefix: &str) -> Result<Vec<(String, CivilAct)>, Self::Error> {
+        Ok(Vec::new())
+    }
     /// All agencies, procedures and policies.
     fn policies(&self) -> Arc<Policies>;
     /// The keys with which a node signed receipts.

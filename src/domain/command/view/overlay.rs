@@ -13,9 +13,11 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
+use dancu_proto::registry::CivilAct;
 use dancu_proto::store::{AuditLogRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow};
 
 use super::{Alias, Effect, View, revision_of, uid_of};
+use crate::book::Index;
 use crate::policy::{Policies, PolicyKey};
 
 /// Rows by key, unordered. The hasher is not randomized, because the domain must be deterministic.
@@ -203,6 +205,19 @@ impl<V: View> View for Overlay<'_, V> {
 
     fn audit_log(&self, node_id: u64) -> Result<Option<AuditLogRow>, V::Error> {
         self.row(|layer| layer.audit_logs.get(&node_id), |base| base.audit_log(node_id))
+    }
+
+    fn book_index(&self, index: Index<'_>, prefix: &str) -> Result<Vec<(String, CivilAct)>, V::Error> {
+        let mut rows = BTreeMap::from_iter(self.base.book_index(index, prefix)?);
+        for layer in self.below.iter().copied().chain([&self.top]) {
+            for (position, act) in index.rows_in(&layer.policy_rows, prefix) {
+                match act {
+                    Some(act) => rows.insert(position, act),
+                    None => rows.remove(&position),
+                };
+            }
+        }
+        Ok(rows.into_iter().collect())
     }
 
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, V::Error> {

@@ -33,8 +33,8 @@ pub(crate) fn decide<V: View>(
     };
     // A write that changes nothing concerns an existing person, whom the audit record must list.
     let person_uid = if written.changed { 0 } else { written.person_uid };
-    let outcome =
-        Written { person_uid, changed: written.changed, unusual: written.unusual, ..Written::default() };
+    let Written { changed, unusual, entry, .. } = written;
+    let outcome = Written { person_uid, changed, unusual, entry, ..Written::default() };
     let has_preview = wants_preview && permissions.may_read_whole().is_ok();
     let changes = if has_preview { preview(at, write)? } else { Vec::new() };
 
@@ -135,11 +135,24 @@ mod tests {
                 assert_eq!(check.counters, register.counters, "event {n}");
                 assert_eq!(check.reply.revision, register.counters.revision, "event {n}");
                 let expected = match write.reply.outcomes()[0].outcome.clone().unwrap() {
-                    Outcome::Written(Written { person_uid, changed, unusual, new_personal_id, .. }) => {
+                    Outcome::Written(Written {
+                        person_uid,
+                        changed,
+                        unusual,
+                        new_personal_id,
+                        entry,
+                        ..
+                    }) => {
                         accepted += 1;
                         numbered += usize::from(!new_personal_id.is_empty());
                         let person_uid = if changed { 0 } else { person_uid };
-                        Outcome::Written(Written { person_uid, changed, unusual, ..Written::default() })
+                        Outcome::Written(Written {
+                            person_uid,
+                            changed,
+                            unusual,
+                            entry,
+                            ..Written::default()
+                        })
                     }
                     Outcome::Rejected(why) => {
                         rejected += 1;

@@ -16,6 +16,7 @@ use crate::command::transaction::redacted::Redacted;
 use crate::command::view::{Effect, Step, Stop, View};
 use crate::command::{annul, replay};
 use crate::event_kind::EventKind;
+use crate::level::VERSION_7;
 use crate::{editions, validate};
 
 /// Decides one write. A rejection is returned as `Stop::Rejected`.
@@ -45,8 +46,8 @@ pub(crate) fn decide_or_propose<V: View>(
     }
 }
 
-fn decide_redacted<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
-    let view = Redacted::for_write(view, stamp);
+fn decide_redacted<V: View>(stored: &V, stamp: &WriteContext<'_>, write: &Write) -> Step<V, Applied> {
+    let view = Redacted::for_write(stored, stamp);
     let mut people = Drafts::new(&view, stamp);
     people.sees_warnings = stamp.origin.permissions.may_know_why(write);
     people.may_undo = stamp.request.is_some() || stamp.origin.permissions.may_undo(write);
@@ -68,11 +69,20 @@ fn decide_redacted<V: View>(view: &V, stamp: &WriteContext<'_>, write: &Write) -
         Kind::SetProtection(s) => protection::set(&mut people, s)?,
     }
     parties::check_own_act(&people, &strangers)?;
-    let source = view.has_met_protection().then(|| people.fact_source());
+
+    // A protection may hide the facts that an entry follows.
+    let needs_source = book::may_be_concerned(&people) || view.has_met_protection();
+    let source = if needs_source { people.fact_source() } else { Default::default() };
     let entry = book::enter(&mut people)?;
-    let mut applied =
-        view.settle(finish::finish(people)?, &source.unwrap_or_default()).map_err(Stop::View)?;
-    applied.effects.extend(entry);
+    let rows = std::mem::take(&mut people.rows);
+    let mut applied = view.settle(finish::finish(people)?, &source).map_err(Stop::View)?;
+
+    applied.written.entry = entry.as_ref().map(|entry| entry.number);
+    applied.effects.extend(rows);
+    if needs_source && stamp.counters.level >= VERSION_7 {
+        book::follow(stored, &source, entry, &mut applied.effects).map_err(Stop::View)?;
+    }
+    parties::check_own_entry(stamp, &strangers, &applied)?;
     Ok(applied)
 }
 
@@ -107,6 +117,8 @@ fn event<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Event) -> Step<V> {
         Some(Life::AnnulMerge(a)) => annul::merge(people, a),
         Some(Life::RevivePersonalId(r)) => annul::revive(people, r),
         Some(Life::AnnulFact(a)) => annul::fact(people, a),
+        Some(Life::AnnulBirth(a)) => annul::birth(people, a),
+        Some(Life::RenumberAct(r)) => book::number::correct(people, r),
         Some(Life::Recognition(r)) => birth::recognize(people, r),
         Some(Life::NationalityChange(n)) => nationality::change(people, n),
         Some(Life::Deregistration(d)) => residence::deregister(people, d),

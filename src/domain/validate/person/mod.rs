@@ -16,7 +16,7 @@ mod traits;
 use dancu_messages::api;
 use dancu_proto::registry::{
     ErrorReason, Gender, PartialDate, Person, PersonField as F, PersonName, PersonStatus, PhysicalStatus,
-    PhysicalStatusKind,
+    PhysicalStatusKind, UnitEdition,
 };
 use prost::Message;
 
@@ -26,8 +26,10 @@ use super::{
     at_most_chars, at_most_items, old_id, personal_id, refuse, within,
 };
 use crate::fields::{Fields, PROVENANCE_NUMBER, RESIDENCE_SINCE_NUMBER};
+use crate::level::VERSION_7;
 use crate::level::{CHANGES, HIGHEST, has_current_rules};
 use crate::matching::is_without_country;
+use crate::units;
 use crate::{date, identifier, text};
 
 pub use address::{address, period};
@@ -114,6 +116,15 @@ pub(crate) fn person_after(changed: Fields, person: &Person, prefix: &str, level
             &at(prefix, "unconfirmed_provinces"),
             level,
         )?;
+    }
+    if !p.registering_unit.is_empty()
+        && (level < VERSION_7 || units::find(UnitEdition::V34, &p.registering_unit).is_none())
+    {
+        return refuse(
+            ErrorReason::FieldInvalid,
+            &at(prefix, "registering_unit"),
+            api::RECORD_REGISTERING_UNIT,
+        );
     }
     person_status(p, prefix)?;
     if p.encoded_len() > RECORD_BYTES {

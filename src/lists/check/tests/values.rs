@@ -1,7 +1,10 @@
 //! How a check reads old addresses, deaths and coded values, and what it says about a near miss.
 
+use serde_json::json;
+
 use super::registry::Setup;
 use super::{AN, BINH, Desk, HAI, MAI, expect, six};
+use super::{Memory, woman};
 
 const HOME: &str = "Phường Hoàn Kiếm, Hà Nội";
 const ELSEWHERE: &str = "Phường Bến Thành, Thành phố Hồ Chí Minh";
@@ -127,4 +130,21 @@ async fn place_is_read_with_its_code_but_not_beside_another_one() {
         (format!("{AN}|\"Số 9 Điện Biên Phủ,\n{HOME}\""), "same"),
     ];
     expect(&registry, "Họ tên|Ngày sinh|CCCD|Nơi cư trú", &stacked).await;
+}
+
+#[tokio::test]
+async fn temporary_residence_is_not_compared_with_another_residence() {
+    let at = |code: &str| json!({"unit_code": code, "unit_edition": "v34"});
+    let homes = json!({"current_residence": at("00070"), "temporary_residences": [{"address": at("00004")}]});
+    let registry =
+        Memory::new(Setup::default(), vec![woman("001190000017", "Lê Thị Hoa", "1990-05-17", homes)]);
+    let row = |ward: &str| format!("Lê Thị Hoa|17/05/1990|001190000017|Phường {ward}, Hà Nội");
+    let rows = [(row("Ba Đình"), "same"), (row("Hoàn Kiếm"), "differs")];
+    expect(&registry, "Họ tên|Ngày sinh|CCCD|Tạm trú", &rows).await;
+}
+
+#[tokio::test]
+async fn identical_columns_of_numbers_describe_one_person() {
+    let row = |person: &str| (format!("{person}|Lê Thị Mẹ|{}", person.rsplit('|').next().unwrap()), "same");
+    expect(&six(Setup::default()), "Họ tên|Ngày sinh|Mã định danh|Họ tên mẹ|Số CCCD", &[row(AN)]).await;
 }

@@ -16,6 +16,12 @@ use crate::m;
 /// Cards whose number is the personal id: those since 2016 and since 2024 (decree 70/2024 for both).
 const CARDS: [&str; 2] = ["citizen_id_card", "identity_card"];
 
+/// From this month on, only the newer card is issued (law 26/2023/QH15 article 45).
+const FIRST_IDENTITY_CARDS: &str = "2024-07";
+
+/// The address of the temporary residence that a check compares.
+const STAY: &str = "temporary_residences[0].address";
+
 /// The parts of an address that a mapping can assign besides its fields, in the order in which they follow its `detail`.
 const ADDRESS_PARTS: [&str; 5] = ["street", "hamlet", "commune", "district", "province"];
 
@@ -24,9 +30,9 @@ const DATE_PARTS: [&str; 3] = ["day", "month", "year"];
 
 /// Whether a field of a mapping is a part that [`settle`] joins with others.
 pub fn is_part(field: &str) -> bool {
-    field.split_once('.').is_some_and(|(whole, part)| match whole {
+    field.rsplit_once('.').is_some_and(|(whole, part)| match whole {
         "birth_date" => DATE_PARTS.contains(&part),
-        _ => ADDRESS_FIELDS.contains(&whole) && ADDRESS_PARTS.contains(&part),
+        _ => (ADDRESS_FIELDS.contains(&whole) || whole == STAY) && ADDRESS_PARTS.contains(&part),
     })
 }
 
@@ -107,11 +113,15 @@ pub fn settle(tree: &mut Value, lost_zeros: bool, remarks: &mut Vec<Rejection>) 
     }
     for (place, residence) in items(tree, "temporary_residences") {
         if residence.get("address").is_some_and(Value::is_object) {
+            join_address(&mut residence["address"]);
             address(&mut residence["address"], &format!("temporary_residences[{place}].address"), remarks)?;
         }
     }
     let personal_id = tree.get("personal_id").cloned();
     for (place, credential) in items(tree, "credentials") {
+        if text(credential, "type") == CARDS[0] && text(credential, "issued_on") >= FIRST_IDENTITY_CARDS {
+            credential["type"] = json!(CARDS[1]);
+        }
         let kind = text(credential, "type").to_owned();
         let number = text(credential, "number");
         if !number.is_empty() {
@@ -263,5 +273,19 @@ mod tests {
         assert_eq!(tree["credentials"][1]["number"], Value::Null);
         let tree = settled(person(json!({"type": "tax_code", "number": "101234567"}))).unwrap();
         assert_eq!(tree["credentials"][1]["number"], "0101234567");
+    }
+
+    #[test]
+    fn type_of_a_card_follows_from_its_date() {
+        for (issued_on, expected) in [
+            ("2024-06-30", "citizen_id_card"),
+            ("2024", "citizen_id_card"),
+            ("2024-07-01", "identity_card"),
+            ("2025", "identity_card"),
+        ] {
+            let tree = settled(json!({"credentials": [{"type": "citizen_id_card", "issued_on": issued_on}]}))
+                .unwrap();
+            assert_eq!(tree["credentials"][0]["type"], expected, "{issued_on}");
+        }
     }
 }

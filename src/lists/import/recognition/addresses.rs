@@ -4,6 +4,7 @@ use super::field::{Field, Line, Place};
 use super::meaning::words;
 use super::vocabulary::{Kind, Part};
 use super::{Column, open, shapes};
+use crate::import::open::Purpose;
 use crate::m;
 
 /// The field of an address whose header does not say which one it is.
@@ -26,9 +27,11 @@ impl Address {
 }
 
 /// Assigns all addresses. One whose header specifies the field takes precedence over a bare "Địa chỉ".
-pub fn assign(columns: &mut [Column<'_>]) {
+pub fn assign(columns: &mut [Column<'_>], purpose: Purpose) {
     let has_current = columns.iter().any(|it| it.is_open() && it.meaning.place == Some(Place::Current));
-    for column in columns.iter_mut().filter(|it| it.is_open() && it.meaning.place == Some(Place::Temporary)) {
+    // A registered stay has a period, which a list lacks. A check needs none.
+    let is_stay = |it: &&mut Column<'_>| it.is_open() && it.meaning.place == Some(Place::Temporary);
+    for column in columns.iter_mut().filter(is_stay).filter(|_| purpose != Purpose::Check) {
         column.meaning.place = Some(Place::Current);
         if has_current {
             column.leave(m::ACCOUNT_NEVER_COMPARED);

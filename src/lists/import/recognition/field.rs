@@ -54,7 +54,7 @@ pub enum Field {
 pub enum Place {
     Permanent,
     Current,
-    /// It is read as the current residence, unless the table has that too.
+    /// An import reads it as the current residence, unless the table has that too.
     Temporary,
     Origin,
     Birth,
@@ -96,7 +96,8 @@ impl Place {
     pub fn path(self) -> &'static str {
         match self {
             Self::Permanent => "permanent_residence",
-            Self::Current | Self::Temporary => "current_residence",
+            Self::Current => "current_residence",
+            Self::Temporary => "temporary_residences[0].address",
             Self::Origin => "place_of_origin",
             Self::Birth => "birth_place",
             Self::Registration => "birth_registration_place",

@@ -169,7 +169,7 @@ pub fn infer<'a>(slots: Vec<Slot<'a>>, purpose: Purpose, corrections: &Correctio
         fields::id_numbers(own);
         fields::gender(own);
         fields::plain(own);
-        addresses::assign(own);
+        addresses::assign(own, purpose);
     }
     judged.sort_by_key(|column| column.index);
     people::order(judged, &mut people);

@@ -198,6 +198,20 @@ fn by_evidence(columns: &mut [Column<'_>], people: &mut Vec<Person>, main: usize
     let has_keys = of(columns, main).any(is_key);
     for &at in unlinked {
         let (column, holder) = (&columns[at], columns[at].person);
+        // Two people do not have the same number in every row. A single row proves that only of someone who is merely named.
+        let rows_needed = if of(columns, holder).count() > 2 { 2 } else { 1 };
+        let is_copy_of = |own: &Column<'_>| {
+            let mut pairs = column.values.pairs(own.values);
+            own.meaning.kind.is_some_and(Kind::is_id)
+                && column.values.pairs(own.values).count() >= rows_needed
+                && pairs.all(|(one, other)| one == other)
+        };
+        if holder != main && column.meaning.kind.is_some_and(Kind::is_id) && of(columns, main).any(is_copy_of)
+        {
+            columns[at].person = main;
+            continue;
+        }
+
         let Person { owner, start, .. } = &people[holder];
         if holder == main || owner.class == Class::Unstated || present.contains(&content(column)) {
             continue;

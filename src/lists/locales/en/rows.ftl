@@ -30,3 +30,6 @@ remark-struck-out-row = struck through in the sheet, but imported anyway: struck
 remark-unknown-commune = names no known commune: only the province, or the district of before July 2025, is taken as its unit
 remark-unit-conflict = names another unit than the code beside it, which is taken
 remark-role-without-household = a role without the number of the household: it is not taken
+registered-other-person = the holder of this number has another name or birth date. Check the number. If the record is wrong, use `dancu event correct`
+registered-needs-full-date = to change a record, the row needs the birth date as precisely as the record has it
+registered-later-document = the record has a document with this number that was issued later. If its date is wrong, use `dancu credential update`

@@ -30,3 +30,6 @@ remark-struck-out-row = dòng bị gạch ngang trong trang tính vẫn được
 remark-unknown-commune = không có tên xã, phường đã biết: chỉ ghi tỉnh, hoặc huyện của danh mục trước tháng 7 năm 2025
 remark-unit-conflict = tên đơn vị khác với mã ở cột bên cạnh: ghi theo mã
 remark-role-without-household = có quan hệ với chủ hộ nhưng không có số hồ sơ cư trú: không ghi quan hệ này
+registered-other-person = người mang số này có họ tên hoặc ngày sinh khác. Hãy kiểm tra lại số. Nếu hồ sơ sai, hãy dùng `dancu event correct`
+registered-needs-full-date = để sửa hồ sơ, dòng này phải ghi ngày sinh đầy đủ như trong hồ sơ
+registered-later-document = hồ sơ có giấy tờ cùng số được cấp muộn hơn. Nếu ngày cấp trong hồ sơ sai, hãy dùng `dancu credential update`

@@ -50,4 +50,5 @@ doubt-party_registered = a spouse or parent is entered as having no record, but 
 doubt-citizen_unregistered = the spouse is entered by name alone, but every citizen should have a record, which would stay unmarried. Identify a citizen by number, name and birth date, or give the nationality of a foreigner
 doubt-former_address = the person is recorded as having left this address, so this entry may be outdated. If the person has moved back, record that move with its date
 doubt-ends_marriage = the record that you keep says that the person has died, so the spouse in the duplicate becomes widowed
-doubt-number_used = another act in your office's register book has this number, the number is far ahead of the book, or its year is impossible. Without a number, or with such a year, the act gets the next one
+doubt-number_used = the number is not the next one in your office's register book, or its year is impossible. Without a number, or with such a year, the act gets the next one
+doubt-backdated_move = the move is dated more than a year ago. It replaces the residences recorded elsewhere since then, which your office cannot see

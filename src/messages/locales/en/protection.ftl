@@ -17,3 +17,4 @@ word-since_revision = since revision
 word-restored_into_revision = reinstated by a restore in revision
 word-lifted_by = lifted by
 word-unconfirmed_provinces = unconfirmed provinces and communes
+word-registering_unit = unit that registered the birth

@@ -342,5 +342,6 @@ word-party_registered = party has a record
 word-citizen_unregistered = citizen without a record
 word-former_address = former address
 word-ends_marriage = ends a marriage
-word-number_used = number already used
+word-number_used = not the next number
 word-officer_issuer = officer's single sign-on
+word-backdated_move = backdated move

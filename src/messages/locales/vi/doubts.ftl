@@ -50,4 +50,5 @@ doubt-party_registered = vợ, chồng, cha hoặc mẹ được ghi là chưa c
 doubt-citizen_unregistered = vợ hoặc chồng chỉ được ghi bằng họ tên, nhưng mọi công dân đều phải có hồ sơ, và hồ sơ đó sẽ vẫn ghi là chưa kết hôn. Hãy nêu số định danh, họ tên và ngày sinh của công dân, hoặc quốc tịch của người nước ngoài
 doubt-former_address = hồ sơ ghi người này đã rời địa chỉ này, nên thông tin có thể đã cũ. Nếu người này đã chuyển về, hãy ghi việc chuyển đó kèm ngày
 doubt-ends_marriage = hồ sơ được giữ lại ghi người này đã chết, nên vợ hoặc chồng trong hồ sơ trùng sẽ được ghi là góa
-doubt-number_used = số này đã được dùng cho một việc khác trong sổ hộ tịch của cơ quan, vượt xa số cuối của sổ, hoặc có năm không hợp lệ. Nếu để trống hoặc năm không hợp lệ, hệ thống sẽ cấp số tiếp theo
+doubt-number_used = số này không phải số tiếp theo trong sổ hộ tịch của cơ quan, hoặc có năm không hợp lệ. Nếu để trống hoặc năm không hợp lệ, việc này nhận số tiếp theo
+doubt-backdated_move = ngày chuyển đến đã cách đây hơn một năm. Việc này thay thế các nơi cư trú được ghi ở nơi khác từ đó đến nay, mà cơ quan không xem được

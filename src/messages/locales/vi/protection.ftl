@@ -17,3 +17,4 @@ word-since_revision = từ phiên bản
 word-restored_into_revision = được áp dụng lại khi khôi phục, tại phiên bản
 word-lifted_by = chấm dứt theo
 word-unconfirmed_provinces = tỉnh, xã chưa được xác nhận
+word-registering_unit = nơi đã đăng ký khai sinh

@@ -342,5 +342,6 @@ word-party_registered = người liên quan đã có hồ sơ
 word-citizen_unregistered = công dân chưa có hồ sơ
 word-former_address = địa chỉ cũ
 word-ends_marriage = chấm dứt hôn nhân
-word-number_used = số đã được dùng
+word-number_used = không phải số tiếp theo
 word-officer_issuer = nơi cán bộ đăng nhập
+word-backdated_move = chuyển đến ghi lùi ngày

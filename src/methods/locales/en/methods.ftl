@@ -74,3 +74,4 @@ cluster-version = a request to raise or hold the cluster version
 confirm-recovery = a request to confirm a recovery
 restrict = a request to change the limits of provincial nodes
 supply-audit = a request to supply missing audit records
+act-counts = counts of the entries of the register book

@@ -74,3 +74,4 @@ cluster-version = yêu cầu nâng hoặc giữ phiên bản cụm
 confirm-recovery = yêu cầu xác nhận việc khôi phục dữ liệu
 restrict = yêu cầu thay đổi giới hạn của các nút cấp tỉnh
 supply-audit = yêu cầu bổ sung các bản ghi truy cập còn thiếu
+act-counts = số lượng các mục trong sổ hộ tịch

@@ -151,6 +151,7 @@ impl<'a> Rule<'a> {
             | Op::ExpireRows(_)
             | Op::IndexResidents(_)
             | Op::IndexConsents(_)
+            | Op::CompleteBooks(_)
             | Op::BeginCluster(_)
             | Op::Restrict(_)
             | Op::AssignNode(_)

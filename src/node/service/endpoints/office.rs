@@ -1,14 +1,17 @@
 //! The Office service: the description of the caller, and its register book.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use dancu_domain::book::{self, Index};
 use dancu_domain::policy::{Permissions, officers};
 use dancu_domain::{level, requests};
 use dancu_messages::api;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, AgencyOfficer, DescribeCallerRequest, DescribeCallerResponse, ListActsRequest,
-    ListActsResponse, Operation,
+    AccessPolicy, ActCount, Agency, AgencyOfficer, CountActsRequest, CountActsResponse,
+    DescribeCallerRequest, DescribeCallerResponse, ListActsRequest, ListActsResponse, Operation,
 };
 use dancu_runtime::tls::Principal;
+use tokio::time::Instant;
 use tonic::Status;
 
 use crate::service::call::Call;
@@ -24,6 +27,7 @@ service! {
     registry::office_server::Office;
     call describe_caller(DescribeCallerRequest) -> DescribeCallerResponse = describe;
     read list_acts(ListActsRequest) -> ListActsResponse = list;
+    read count_acts(CountActsRequest) -> CountActsResponse = count;
 }
 
 async fn describe(call: &Call, _: DescribeCallerRequest) -> Result<DescribeCallerResponse, Status> {
@@ -64,19 +68,60 @@ async fn list(call: &Lookup, mut asked: ListActsRequest) -> Result<ListActsRespo
     let limit = super::page_size(asked.limit, PAGE)?;
     let is_book = asked.year != 0 && book::KINDS.iter().any(|(kind, _)| *kind == asked.kind());
     let selections = [is_book, asked.since_ms != 0, asked.person.is_some()];
-    if selections.into_iter().filter(|it| *it).count() > 1 || (!is_book && (asked.kind, asked.year) != (0, 0))
+    if selections.into_iter().filter(|it| *it).count() > 1
+        || (!is_book && (asked.kind, asked.year, asked.number) != (0, 0, 0))
     {
         return Err(status::invalid("kind", api::BOOK_SELECTION));
     }
     asked.person = asked.person.map(|key| valid_key(Some(key), "person")).transpose()?;
+    let view = read_books(call).await?;
+    let (meta, office) = (Some(call.meta_of_read(&view, 0)), call.agency_id().to_owned());
+    Ok(ListActsResponse { meta, ..call.run_batch(move || page(&view, &office, &asked, limit)).await? })
+}
+
+async fn read_books(call: &Lookup) -> Result<AuthorizedView, Status> {
     let view = call
         .read(None, |permissions: &Permissions| {
             permissions.may(Operation::History, "").and_then(|()| permissions.may_read_whole())
         })
         .await?;
     view.require_level(level::VERSION_6)?;
-    let (meta, office) = (Some(call.meta_of_read(&view, 0)), call.agency_id().to_owned());
-    Ok(ListActsResponse { meta, ..call.run_batch(move || page(&view, &office, &asked, limit)).await? })
+    Ok(view)
+}
+
+async fn count(call: &Lookup, asked: CountActsRequest) -> Result<CountActsResponse, Status> {
+    if asked.year == 0 {
+        return Err(status::invalid("year", api::BOOK_YEAR_REQUIRED));
+    }
+    let view = read_books(call).await?;
+    let meta = Some(call.meta_of_read(&view, 0));
+    let office = call.agency_id().to_owned();
+    let deadline = call.deadline();
+
+    let scan = move || {
+        let mut counts = BTreeMap::<(i32, u32), u64>::new();
+        for (kind, _) in book::KINDS {
+            let mut after = String::new();
+            loop {
+                if Instant::now() >= deadline {
+                    return Err(status::deadline_exceeded());
+                }
+                let rows = view.stored_acts(&[Index::Book(&office, kind, asked.year)], &after, PAGE.1)?;
+                let Some((last, _)) = rows.last() else { break };
+                after.clone_from(last);
+                for (_, row) in &rows {
+                    let act = view.counted_act(row)?;
+                    if !act.annulled {
+                        *counts
+                            .entry((act.kind, act.registered_on.unwrap_or_default().month))
+                            .or_default() += 1;
+                    }
+                }
+            }
+        }
+        Ok(counts.into_iter().map(|((kind, month), acts)| ActCount { kind, month, acts }).collect())
+    };
+    Ok(CountActsResponse { meta, counts: call.run_batch(scan).await? })
 }
 
 /// A page is full unless it is the last, and ends at an entry that is on it, so it reveals no hidden entry.
@@ -100,24 +145,27 @@ fn page(
         None => vec![Index::Office(office)],
     };
     let (mut page, mut after, mut last) = (ListActsResponse::default(), asked.after.clone(), String::new());
-    let mut audited: std::collections::BTreeSet<u64> = person.iter().map(|person| person.uid).collect();
+    let mut audited: BTreeSet<u64> = person.iter().map(|person| person.uid).collect();
+    if asked.number != 0 {
+        // No position of the preceding number sorts after this.
+        after = after.max(book::position_of(asked.number - 1) + "~");
+    }
     loop {
         let mut stored = view.stored_acts(&indexes, &after, limit + 1)?;
-        stored.retain(|(_, act)| act.recorded_at_ms >= asked.since_ms);
+        stored.retain(|(_, act)| {
+            act.recorded_at_ms >= asked.since_ms && [0, act.number].contains(&asked.number)
+        });
         let Some((end, _)) = stored.last() else { return Ok(page) };
         after.clone_from(end);
-        for (position, act) in stored {
-            let act = view.act(act)?;
+        for (position, row) in stored {
+            let (act, named) = view.act(&row, office)?;
             if person.as_ref().is_some_and(|person| !act.person_uids.contains(&person.uid)) {
                 continue;
             }
             if page.acts.len() == limit {
                 return Ok(ListActsResponse { next_after: last, ..page });
             }
-            act.person_uids
-                .iter()
-                .filter(|uid| audited.insert(**uid))
-                .for_each(|uid| view.record_shown_person(*uid));
+            named.iter().filter(|uid| audited.insert(**uid)).for_each(|uid| view.record_shown_person(*uid));
             page.acts.push(act);
             last = position;
         }

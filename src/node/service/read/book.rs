@@ -1,18 +1,18 @@
 //! Reads the register books.
 //!
-//! An office always gets the numbers of its own entries, the dates that it recorded, and whether an act has been annulled. An entry names
-//! a person only if the caller could also find the act in that person's history.
+//! An office gets its own entries whole, wherever their people live now. Another office's entry names only the people to whom the caller
+//! has access. Protections apply to both: see `Records::book_entry`.
 
-use dancu_domain::book::{self, Index};
+use dancu_domain::book::Index;
+use dancu_proto::registry::CivilAct;
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{CivilAct, WriteKind};
 use tonic::Status;
 
 use super::AuthorizedView;
 use crate::raft::Resolved;
 
 impl AuthorizedView {
-    /// The first `limit` stored entries of some indexes after a position, each with its position. Blocks.
+    /// The first `limit` rows of some indexes after a position, each with its position. Blocks.
     ///
     /// # Errors
     /// See [`AuthorizedView::failed`].
@@ -29,37 +29,50 @@ impl AuthorizedView {
         Ok(acts.into_iter().take(limit).collect())
     }
 
-    /// A stored entry as the caller gets it. Call [`AuthorizedView::record_shown_person`] for each person in the response. Blocks.
-    ///
-    /// # Errors
-    /// See [`AuthorizedView::failed`].
-    pub fn act(&self, mut act: CivilAct) -> Result<CivilAct, Status> {
-        for uid in std::mem::take(&mut act.person_uids) {
-            let resolved =
-                self.state.resolve(&Key::PersonUid(uid).into()).map_err(|error| self.failed(&error))?;
-            let Resolved::Found { row, .. } = resolved else { continue };
-            let Some(person) = row.person else { continue };
-            let newest = self
-                .state
-                .history(person.uid, 0, 1, usize::MAX)
-                .map_err(|error| self.failed(&error))?
-                .0
-                .pop();
-            let state = book::state(act.kind(), act.revision, &newest.unwrap_or_default().facts);
-            act.annulled |= state.as_ref().is_some_and(|state| state.is_annulled);
-            act.annulled |= act.kind() == WriteKind::Birth && person.uid != uid;
-            if (state.is_some() || !book::has_fact(act.kind()))
-                && self.check_access(&person, "")?.is_ok()
-                && !self.redaction(person.uid)?.is_active()
-            {
-                act.on = if act.kind() == WriteKind::Birth {
-                    person.birth_date
-                } else {
-                    state.and_then(|state| state.on)
-                };
-                act.person_uids.push(person.uid);
+    /// The entry to which a row of an index leads, for counting. Blocks.
+    pub fn counted_act(&self, row: &CivilAct) -> Result<CivilAct, Status> {
+        self.state.book_entry(row).map_err(|error| self.failed(&error))
+    }
+
+    /// The entry to which a row of an index leads, as an office gets it. Also returns the uids of the people whom it names: call
+    /// [`AuthorizedView::record_shown_person`] for each if the entry is in the response. Blocks.
+    pub fn act(&self, row: &CivilAct, office: &str) -> Result<(CivilAct, Vec<u64>), Status> {
+        let mut act = self.counted_act(row)?;
+        // A consent covers one person, and no book.
+        let is_own = act.agency_id == office && !self.permissions.relies_on_consent();
+        let subjects = std::mem::take(&mut act.person_uids);
+
+        let mut named = Vec::new();
+        for mut party in std::mem::take(&mut act.parties) {
+            let registered_as = party.person_uid;
+            let (uid, has_access) = self.party(registered_as)?;
+            if has_access && subjects.contains(&registered_as) && !act.person_uids.contains(&uid) {
+                act.person_uids.push(uid);
+            }
+            // The record of a person whom the caller reads has the relatives who have no record.
+            if is_own || has_access || (registered_as == 0 && !act.person_uids.is_empty()) {
+                named.extend((uid != 0).then_some(uid));
+                party.person_uid = if has_access { uid } else { 0 };
+                act.parties.push(party);
             }
         }
-        Ok(CivilAct { agency_name: self.agency_name(&act.agency_id), ..act })
+
+        if !is_own {
+            act.notes.clear();
+        }
+        act.agency_name = self.agency_name(&act.agency_id);
+        Ok((act, named))
+    }
+
+    /// The uid to which a party's uid leads now, or 0, and whether the caller has access to that record.
+    fn party(&self, uid: u64) -> Result<(u64, bool), Status> {
+        if uid == 0 {
+            return Ok((0, false));
+        }
+        let resolved =
+            self.state.resolve(&Key::PersonUid(uid).into()).map_err(|error| self.failed(&error))?;
+        let Resolved::Found { row, .. } = resolved else { return Ok((0, false)) };
+        let person = row.person.unwrap_or_default();
+        Ok((person.uid, self.check_access(&person, "")?.is_ok()))
     }
 }

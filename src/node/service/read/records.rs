@@ -435,6 +435,26 @@ impl Records {
         Ok(self.state.acts(index, after, limit)?)
     }
 
+    /// The entry to which a row of an index leads. If it concerns a protected person, it has only what the row has, and whether it is
+    /// annulled: any other party, or a later note, could lead to that person.
+    pub fn book_entry(&self, row: &CivilAct) -> Result<CivilAct, ReadError> {
+        let entry = self.state.book_entry(row)?;
+        for party in entry.parties.iter().filter(|party| party.person_uid != 0) {
+            if self.redaction(party.person_uid)?.is_active() && !matches!(self.sight, Sight::Through(_)) {
+                let CivilAct { number, duplicate, annulled, registered_on, .. } = entry;
+                return Ok(CivilAct {
+                    number,
+                    duplicate,
+                    annulled,
+                    registered_on,
+                    person_uids: Vec::new(),
+                    ..row.clone()
+                });
+            }
+        }
+        Ok(entry)
+    }
+
     /// The caller must decide who may see it: see `dancu_domain::requests::role`.
     pub fn change_request(&self, id: &str) -> Result<Option<ChangeRequestRow>, ReadError> {
         Ok(self.state.change_request(id)?)

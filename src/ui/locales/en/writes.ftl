@@ -66,3 +66,5 @@ write-action-reject = change request rejected
 write-action-withdraw = change request withdrawn
 write-kind-change-request = step of a change request
 write-kind-spouse-death = death of a spouse
+write-kind-annul-birth = annulment of a birth
+write-kind-renumber-act = correction of a number in the register book

@@ -66,3 +66,5 @@ write-action-reject = từ chối yêu cầu
 write-action-withdraw = rút yêu cầu
 write-kind-change-request = xử lý yêu cầu điều chỉnh
 write-kind-spouse-death = vợ hoặc chồng chết
+write-kind-annul-birth = hủy khai sinh
+write-kind-renumber-act = sửa số trong sổ hộ tịch

@@ -1,13 +1,10 @@
-//! The office's register book: today's entries, the book of a kind and a year with a commune's monthly counts, and the number of one act.
+//! The office's register book: today's entries, the book of a kind and a year with its monthly counts, and the number of one act.
 
 use axum::response::Response;
 use dancu_client::{Client, ClientError};
 use dancu_domain::book::KINDS;
 use dancu_proto::registry::person_key::Key;
-use dancu_proto::registry::{
-    CivilAct, CountEventsRequest, ErrorReason, ListActsRequest, Operation, PartialDate, PopulationEvent,
-    ReadOptions, StatisticsGroup, WriteKind, Written,
-};
+use dancu_proto::registry::{CivilAct, ErrorReason, ListActsRequest, Operation, WriteKind, Written};
 use dancu_ui::audit::writes::kind_name;
 use dancu_ui::json::{named, word};
 use dancu_ui::language::{localize, tr};
@@ -15,11 +12,11 @@ use dancu_ui::{book, time};
 use maud::{Markup, html};
 use tonic::Code;
 
-use super::{BOOK, Desk, FIRST_ROWS, ROWS, name};
+use super::{BOOK, Desk, ENTRY, FIRST_ROWS, ROWS, entry};
 use crate::m;
 use crate::pages::entries::hidden;
+use crate::pages::register::PERSON;
 use crate::pages::register::context::Context;
-use crate::pages::register::{PERSON, people};
 use crate::pages::visits::VisitRequest;
 use crate::pages::{headings, table};
 
@@ -38,11 +35,7 @@ pub(super) async fn show(page: VisitRequest) -> Response {
             None => ListActsRequest { since_ms: time::midnight(), ..page },
         };
         let card = card(client, context, page).await?;
-        let has_counts = kind.is_some()
-            && year >= 1970
-            && !context.commune().is_empty()
-            && context.may(Operation::Statistics);
-        let counts = if has_counts {
+        let counts = if kind.is_some() {
             monthly(client, year).await?
         } else {
             html! {}
@@ -82,12 +75,6 @@ async fn card(
 ) -> Result<Option<Markup>, ClientError> {
     let (kind, year) = (asked.kind(), asked.year);
     let page = client.list_acts(asked).await?;
-    let people = people::by_uid(
-        client,
-        page.acts.iter().flat_map(|act| act.person_uids.clone()).collect(),
-        ReadOptions::default(),
-    )
-    .await;
     let title =
         if year == 0 { localize(m::DESK_RECORDED) } else { format!("{} {year}", tr(kind_name(kind))) };
     Ok((!page.acts.is_empty()).then(|| html! {
@@ -96,11 +83,17 @@ async fn card(
             h2.sentence { (title) }
             (table(&title, "worded stacked", headings("", &book::COLUMNS), html! {
                 @for act in &page.acts { tr {
-                    @let [number, nobody, rest @ ..] = book::row(act, |_| String::new());
-                    th.bad[act.annulled || act.duplicate] scope="row" { (number) }
+                    @let [number, nobody, rest @ ..] = book::row(act);
+                    th.bad[act.annulled || act.duplicate] scope="row" {
+                        button.link formaction=(ENTRY) name="entry" value=(entry::reference(act)) { (number) }
+                    }
                     td {
-                        @for uid in &act.person_uids { div { button.link name="key" value={ "uid=" (uid) } { (name(&people, *uid)) } } }
-                        @if act.person_uids.is_empty() { span.quiet { (nobody) } }
+                        @for party in book::subjects(act) { div {
+                            @if party.person_uid == 0 { (book::name(party)) } @else {
+                                button.link name="key" value={ "uid=" (party.person_uid) } { (book::name(party)) }
+                            }
+                        } }
+                        @if book::subjects(act).next().is_none() { span.quiet { (nobody) } }
                     }
                     @for (column, cell) in book::COLUMNS[2..].iter().zip(rest) { td.sentence data-name=(tr(*column)) { (cell) } }
                 } }
@@ -113,45 +106,35 @@ async fn card(
     }))
 }
 
-/// Reads and renders a commune's counts for the months of a year.
+/// Reads and renders the office's counts for the months of a year.
 async fn monthly(client: &Client, year: u32) -> Result<Markup, ClientError> {
-    let last = if year == time::today().year { time::today().month } else { 12 };
-    let date = |month| Some(PartialDate { year, month, day: 0 });
-    let by = vec![StatisticsGroup::Month.into()];
-    let counts = client
-        .count_events(CountEventsRequest {
-            from: date(1),
-            until: date(last),
-            by,
-            exact: true,
-            ..Default::default()
-        })
-        .await?
-        .counts;
-    let of = |event, month| {
-        counts.iter().find(|it| it.event() == event && it.month == date(month)).map_or(0, |it| it.people)
+    let counts = match client.count_acts(year).await {
+        // A node of release 0.6.0.
+        Err(error) if error.code() == Code::Unimplemented => return Ok(html! {}),
+        counted => counted?.counts,
     };
-    let events = [
-        (PopulationEvent::Birth, m::BOOK_BIRTHS),
-        (PopulationEvent::Death, m::BOOK_DEATHS),
-        (PopulationEvent::Marriage, m::BOOK_SPOUSES),
-    ];
+    let last = if year == time::today().year { time::today().month } else { 12 };
+    let months: Vec<u32> = (1..=last).chain(counts.iter().any(|it| it.month == 0).then_some(0)).collect();
+    let of =
+        |kind, month| counts.iter().find(|it| it.kind() == kind && it.month == month).map_or(0, |it| it.acts);
+
     let title = localize(m::BookMonthly { year: year.to_string() });
+    let head = html! {
+        td {}
+        @for month in &months { th.number scope="col" { @if *month == 0 { (tr(m::BOOK_NO_MONTH)) } @else { (month) } } }
+    };
     Ok(html! {
         section.card {
             h2 { (title) }
-            (table(&title, "", html! { td {} @for month in 1..=last { th.number scope="col" { (month) } } }, html! {
-                @for (event, label) in events { tr {
-                    th scope="row" { (tr(label)) }
-                    @for month in 1..=last { td.number { (of(event, month)) } }
+            (table(&title, "", head, html! {
+                @for (kind, _) in KINDS { tr {
+                    th.sentence scope="row" { (tr(kind_name(kind))) }
+                    @for month in &months { td.number { (of(kind, *month)) } }
                 } }
             }))
         }
     })
 }
-
-/// The entry that a write has added, if any.
-pub type Entry = Result<Option<CivilAct>, ClientError>;
 
 /// One page of entries; `None` if the user has no access to them, or the cluster keeps no books yet.
 async fn readable(
@@ -179,25 +162,11 @@ pub async fn of_person(client: &Client, context: &Context, uid: u64) -> Result<V
     Ok(readable(client, context, asked).await?.unwrap_or_default())
 }
 
-/// Finds the entry of a write. If its person lives elsewhere, it is among the office's newest.
-pub async fn entry_of(client: &Client, context: &Context, written: &Written) -> Entry {
-    if !written.changed {
-        return Ok(None);
-    }
-    for person in [Some(Key::PersonUid(written.person_uid).into()), None] {
-        let asked = ListActsRequest { person, limit: FIRST_ROWS, ..Default::default() };
-        if let Some(acts) = readable(client, context, asked).await? {
-            return Ok(acts.into_iter().find(|act| act.revision == written.record_revision));
-        }
-    }
-    Ok(None)
-}
-
 /// Renders the number of an act that has just been recorded.
-pub fn numbered(entry: &Entry) -> Markup {
-    match entry {
-        Ok(Some(act)) => html! { p { (tr(m::BOOK_NUMBER)) " " span.figure { (book::number(act)) } } },
-        Ok(None) => html! {},
-        Err(_) => html! { p { (tr(m::BOOK_UNREAD)) } },
+pub fn numbered(written: &Written) -> Markup {
+    html! {
+        @if let Some(entry) = written.entry {
+            p { (tr(m::BOOK_NUMBER)) " " span.figure { (entry.number) "/" (entry.year) } }
+        }
     }
 }

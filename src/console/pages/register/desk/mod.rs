@@ -10,6 +10,7 @@
 //! | residents.rs | the residents of a commune |
 
 pub mod book;
+pub mod entry;
 pub mod queue;
 mod report;
 mod request;
@@ -49,6 +50,8 @@ const RESIDENTS: &str = "/desk/residents";
 const QUEUE: &str = "/desk/queue";
 /// A page of the register book.
 const BOOK: &str = "/desk/book";
+/// One of its entries.
+const ENTRY: &str = "/desk/entry";
 
 /// The rows of each list on the first page, and on its own pages. Each takes a read of the person's name.
 const FIRST_ROWS: u32 = 5;
@@ -59,6 +62,7 @@ pub fn routes() -> Router<Arc<Console>> {
         .route(TAB.path, get(show).post(visits::open))
         .route(QUEUE, get(queue::show).post(visits::open))
         .route(BOOK, get(book::show).post(visits::open))
+        .route(ENTRY, get(entry::show).post(visits::open))
         .route(REQUEST, get(request::show).post(request::submit))
         .route(REPORT, get(report::show).post(report::submit))
         .route(RESIDENTS, get(residents::show).post(visits::open))

@@ -86,17 +86,13 @@ pub async fn show(page: VisitRequest) -> Response {
     let context = console.user.complete(&visit.entries, &console.client);
     let client = context.client(&console.client);
     let read = Page::read(&client, &context, visit.entries.get("request")).await;
-    let act = match visit.results.step.as_deref() {
-        Some(Ok(Some(written))) => book::entry_of(&client, &context, written).await,
-        _ => Ok(None),
-    };
     console.page(reader, Some(TAB), || {
         let body = html! {
             @match visit.results.step.as_deref() {
                 Some(Ok(written)) => div.finding.good role="status" {
                     @let outcome = written.as_ref().map(|it| if it.changed { m::EVENT_RECORDED } else { m::EVENT_UNCHANGED });
                     strong { (tr(outcome.unwrap_or(m::REQUEST_SAVED))) }
-                    (book::numbered(&act))
+                    @if let Some(written) = written { (book::numbered(written)) }
                     @if let Some(number) = written.as_ref().map(|it| &it.new_personal_id).filter(|it| !it.is_empty()) {
                         p { (tr(m::EVENT_NEW_PERSONAL_ID)) " " span.figure { (number) } }
                     }

@@ -171,6 +171,9 @@ impl Subject<'_> {
             K::AnnulDeath => !is_present,
             K::AnnulMarriage => is_married || person.marital_status() == MaritalStatus::DivorcedOrWidowed,
             K::AnnulMerge => self.resolution.merged_from != 0,
+            K::AnnulBirth => !is_dead && !is_married && self.is_under(MIN_PARENT_AGE),
+            // The entry's own page has this button.
+            K::Renumber => false,
             K::Correct | K::Recognize | K::Merge | K::AnnulFact | K::ReviveNumber => true,
         }
     }
@@ -210,6 +213,8 @@ impl Subject<'_> {
             | K::Number
             | K::AnnulDeath
             | K::AnnulMove
+            | K::AnnulBirth
+            | K::Renumber
             | K::AnnulFact => vec![("id", key)],
         })
     }
@@ -305,7 +310,7 @@ mod tests {
         use Gender::{Female, Male};
         use Standing::{Alive, Deceased, Inactive, Missing};
         for (gender, born, standing, expected) in [
-            (Female, "2026-06-10", Alive, "death adoption move correct recognize nationality"),
+            (Female, "2026-06-10", Alive, "death adoption move correct recognize nationality annul-birth"),
             (Male, "2007-01-01", Alive, "birth death adoption move correct recognize nationality"),
             (Female, "2007-01-01", Alive, "birth death marriage adoption move correct recognize nationality"),
             (Female, "1990", Missing, "birth death move correct recognize nationality annul-death"),

@@ -2,7 +2,7 @@
 //! the event changes although the form does not mention them.
 
 use dancu_client::Client;
-use dancu_domain::{book, card};
+use dancu_domain::card;
 use dancu_forms::{Form, KindId as K};
 use dancu_proto::registry::{Person, PersonField, ReadOptions, RelationKind};
 use dancu_ui::language::localize;
@@ -109,21 +109,8 @@ impl Findings {
             Effect::Spouse(Some(name)) => vec![localize(m::ReviewSpouse { name: name.as_str() })],
             Effect::Spouse(None) => vec![localize(m::REVIEW_SPOUSE_UNKNOWN)],
         };
-        html! { @for line in lines.into_iter().chain(own_number(form, entries)).chain(limit(form, entries)) { p.finding { (line) } } }
+        html! { @for line in lines.into_iter().chain(limit(form, entries)) { p.finding { (line) } } }
     }
-}
-
-/// Says which number the register book takes from the document.
-fn own_number(form: &Form, entries: &FormData) -> Option<String> {
-    let kind = form.definition().events().first()?.write;
-    let document = entries.get("document");
-    let takes_number = book::KINDS.iter().any(|(known, names)| *known == kind && !names.is_empty());
-    (takes_number && !document.is_empty() && entries.get("missing").is_empty()).then(|| {
-        match book::given_number(kind, document) {
-            Some((number, year)) => localize(m::ReviewOwnNumber { number: format!("{number}/{year}") }),
-            None => localize(m::REVIEW_NEXT_NUMBER),
-        }
-    })
 }
 
 /// Says what the registry's rules do not check for an event, although a clerk would expect it.
@@ -177,18 +164,4 @@ async fn spouse(client: &Client, named: Option<&Named>) -> Option<String> {
         return stated.into_iter().find(|text| !text.is_empty()).cloned();
     };
     Some(format!("{} ({})", spouse.label(), people::key(&spouse.person.personal_id, uid)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn clerk_is_told_which_number_a_document_gives() {
-        let told = |kind, form: &str| own_number(&Form::of(kind).unwrap(), &FormData::read(form.as_bytes()));
-        assert!(told("birth", "document=GKS+25/2026").unwrap().starts_with("25/2026"));
-        assert!(told("birth", "document=25").unwrap().contains("next number"));
-        assert_eq!(told("death", "document=25/2026&missing=true"), None);
-        assert_eq!(told("move", "document=25/2026"), None);
-    }
 }

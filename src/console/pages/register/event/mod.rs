@@ -117,7 +117,7 @@ impl Step {
 }
 
 /// The URL path of the form for a kind of event.
-fn path(kind: &str) -> String {
+pub fn path(kind: &str) -> String {
     format!("/register/event/{kind}")
 }
 

@@ -27,8 +27,6 @@ pub struct Recorded {
     /// The people whose records changed.
     people: People,
     inherited: Option<Inherited>,
-    /// Its entry in the register book.
-    act: desk::book::Entry,
 }
 
 /// Sends the event, and returns its next step. `is_retry` is whether an earlier attempt may have recorded it.
@@ -67,27 +65,14 @@ impl Recorded {
     async fn read(client: &Client, review: &Review, response: ChangeRequestResponse) -> Self {
         let ChangeRequestResponse { meta, request, written } = response;
         let Some(written) = written else {
-            return Self {
-                written: Written::default(),
-                request,
-                people: People::new(),
-                inherited: None,
-                act: Ok(None),
-            };
+            return Self { written: Written::default(), request, people: People::new(), inherited: None };
         };
         let response = WriteResponse { meta, written: Some(written.clone()) };
         let revision = response.meta.as_ref().map_or(0, |meta| meta.revision);
         let options =
             ReadOptions { consistency: Consistency::AtLeast.into(), revision, ..ReadOptions::default() };
         let people = people::by_uid(client, uids(&written).collect(), options).await;
-        let act = desk::book::entry_of(client, &review.context, &written).await;
-        Self {
-            written,
-            request,
-            people,
-            act,
-            inherited: Inherited::read(client, &review.change, &response).await,
-        }
+        Self { written, request, people, inherited: Inherited::read(client, &review.change, &response).await }
     }
 
     /// Renders the result page.
@@ -99,7 +84,7 @@ impl Recorded {
         html! {
             div.finding.good role="status" {
                 strong { (tr(if written.changed { m::EVENT_RECORDED } else { m::EVENT_UNCHANGED })) }
-                (desk::book::numbered(&self.act))
+                (desk::book::numbered(written))
                 @if !written.new_personal_id.is_empty() {
                     p { (tr(m::EVENT_NEW_PERSONAL_ID)) " " span.figure { (written.new_personal_id) } }
                 }

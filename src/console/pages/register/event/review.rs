@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use dancu_client::{ClientError, request_id};
 use dancu_forms::{Change, Form, Input, Stated, cannot_check};
+use dancu_proto::registry::ActNumber;
 use dancu_proto::registry::{Doubt, ErrorReason, RecordChange, RequestContext};
 use dancu_ui::language::{Message, localize, tr};
 use dancu_ui::requests::Route;
@@ -43,6 +44,8 @@ pub struct Review {
     /// The records before and after the event, if the agency may read them.
     pub changes: Vec<RecordChange>,
     pub needs_approval: bool,
+    /// The number that the event would get in the register book.
+    pub entry: Option<ActNumber>,
     /// What the user has entered for the approver.
     pub evidence: String,
 }
@@ -80,6 +83,7 @@ pub async fn check(console: &Console, form: &Form, entries: &FormData) -> Step {
         verdict: Verdict::Accepted,
         changes: Vec::new(),
         needs_approval: false,
+        entry: None,
         evidence: String::new(),
     };
     // A warning can hide a rejection or further warnings, so the check is repeated as if the user had confirmed it.
@@ -87,6 +91,7 @@ pub async fn check(console: &Console, form: &Form, entries: &FormData) -> Step {
         match client.preview_write(review.completed(client.context()), review.change.write()).await {
             Ok(response) => {
                 (review.changes, review.needs_approval) = (response.changes, response.needs_approval);
+                review.entry = response.entry;
                 break if response.changed { Verdict::Accepted } else { Verdict::Unchanged };
             }
             Err(error) if cannot_check(&error) => break Verdict::Unchecked(error.localizable()),
@@ -158,6 +163,7 @@ impl Review {
                 (self.facts(form, (!step.is_sent()).then_some(&form_url)))
                 @if !step.is_sent() {
                     (changes::render(&self.changes))
+                    @if let Some(entry) = &self.entry { p.finding { (dancu_ui::book::new_number(entry)) } }
                     (self.findings.effects(form, &self.entries))
                     @if let Route::Corrects(id) = self.route() { p.finding { (localize(m::ReviewCorrects { id })) } }
                     @if self.needs_approval {

@@ -42,6 +42,7 @@ fn review(kind: &str, body: &str, found: Matches) -> Review {
         verdict: Verdict::Accepted,
         changes: Vec::new(),
         needs_approval: false,
+        entry: None,
         evidence: String::new(),
     }
 }

@@ -18,8 +18,8 @@ use dancu_client::{Client, ClientError, receipt_text};
 use dancu_forms::{Field, Input, Mistake};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    AttestedAnswer, CivilAct, ErrorReason, HouseholdMember, Person, PersonField, PersonKey, ReadOptions,
-    Receipt, ReceiptVerdict, RelationKind, ResponseMeta, Standing, WriteKind,
+    ActRole, AttestedAnswer, CivilAct, ErrorReason, HouseholdMember, Person, PersonField, PersonKey,
+    ReadOptions, Receipt, ReceiptVerdict, RelationKind, ResponseMeta, Standing, WriteKind,
 };
 use dancu_runtime::machine::now_ms;
 use dancu_ui::json;
@@ -271,8 +271,15 @@ async fn issue(
     person: &Person,
     withheld: &[PersonField],
 ) -> Result<Extract, ClientError> {
+    let act = entry(request, kind, person).await?;
     let recorded = json::fields(person);
-    let wanted = IDENTITY.iter().chain(kind.fields).copied();
+    // The office's own entry names all parties as registered, so the relatives are not looked up.
+    let agency = request.context.office.as_ref().map(|office| office.agency.agency_id.as_str());
+    let has_entry = act.as_ref().is_some_and(|act| {
+        Some(act.agency_id.as_str()) == agency && !act.parties.is_empty() && !act.parties_lost
+    });
+    let is_wanted = move |field: &PersonField| !has_entry || *field != PersonField::Relations;
+    let wanted = IDENTITY.iter().chain(kind.fields).copied().filter(is_wanted);
     let fields: Vec<PersonField> =
         wanted.clone().filter(|field| recorded.contains_key(json::word(*field))).collect();
     let identity: Vec<PersonField> = IDENTITY.into_iter().filter(|field| !withheld.contains(field)).collect();
@@ -280,7 +287,7 @@ async fn issue(
         HOUSEHOLD => household(request).await?,
         _ => attributes(request, m::EXTRACT_PERSON, person.uid, &fields).await?,
     }];
-    for (relation, heading) in kind.relatives {
+    for (relation, heading) in kind.relatives.iter().filter(|_| !has_entry) {
         // A link takes precedence over a stated relative.
         let of_kind = person.relations.iter().filter(|it| it.kind() == *relation);
         let Some(relative) = of_kind.min_by_key(|it| it.person_uid == 0) else { continue };
@@ -295,7 +302,6 @@ async fn issue(
             Err(error) => return Err(error),
         }
     }
-    let act = entry(request, kind, person).await?;
     let attested = sections.first().and_then(|section| section.proof.as_ref()).map(|proof| &proof.attested);
     Ok(Extract {
         title: kind.title,
@@ -320,8 +326,22 @@ async fn entry(
         person.relations.iter().any(|it| it.kind() == RelationKind::Spouse && it.since == act.on)
     };
     let mut acts = desk::book::of_person(&request.client(), &request.context, person.uid).await?.into_iter();
-    Ok(acts
-        .find(|act| act.kind() == kind && !act.annulled && (kind != WriteKind::Marriage || is_present(act))))
+    // An adoption replaces the parents of a birth, whom an extract must then not name.
+    let is_adopted = acts.clone().any(|act| act.kind() == WriteKind::Adoption && !act.annulled);
+    let is_meant = |act: &CivilAct| match kind {
+        WriteKind::Marriage => is_present(act),
+        WriteKind::Birth => {
+            let is_parent = |role| matches!(role, ActRole::Mother | ActRole::Father);
+            let registered = act.parties.iter().filter(|party| is_parent(party.role())).count();
+            let present = [RelationKind::Mother, RelationKind::Father]
+                .into_iter()
+                .filter(|kind| has(person, *kind))
+                .count();
+            !is_adopted && registered <= present
+        }
+        _ => true,
+    };
+    Ok(acts.find(|act| act.kind() == kind && !act.annulled && is_meant(act)))
 }
 
 /// Reads fields of a person, with a receipt if one can be had.

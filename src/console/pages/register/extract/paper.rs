@@ -4,14 +4,14 @@ use dancu_domain::matching::full_name;
 use dancu_proto::registry::{HouseholdMember, Person, Standing};
 use dancu_ui::json::{self, Fields as _};
 use dancu_ui::language::{localize, tr};
-use dancu_ui::{book, time, words};
+use dancu_ui::{time, words};
 use maud::{Markup, html};
 use serde_json::Value;
 
 use super::{Extract, Facts, Section, code, qr};
 use crate::m;
 use crate::pages::register::context::stale_read_warning;
-use crate::pages::register::{PAPER, people, permitted};
+use crate::pages::register::{PAPER, desk, people, permitted};
 use crate::pages::{headings, visits};
 
 /// Renders the extract of the visit with this key, with the buttons that print it and download its receipts.
@@ -41,8 +41,8 @@ pub fn render(extract: &Extract, key: &str) -> Markup {
             }
             h2.title { (tr(extract.title)) }
             @if let Some(act) = &extract.act {
-                @let office = if act.agency_name.is_empty() { &act.agency_id } else { &act.agency_name };
-                p { (localize(m::ExtractAct { number: book::number(act), office })) }
+                (desk::entry::section(act))
+                p.quiet.small { (tr(m::ENTRY_NOT_ATTESTED)) }
             }
             @for (number, section) in numbered { (section.render(number, &people)) }
             (permitted::notice(extract.withheld.iter().copied().map(json::word)))

@@ -132,20 +132,3 @@ fn annulled_merge_leaves_no_trace_in_an_annulled_marriage() {
     };
     assert_eq!([1, 2, 3].map(spouses), [vec![], vec![3], vec![2]]);
 }
-
-#[test]
-fn register_book_does_not_continue_from_a_mistyped_number() {
-    use dancu_proto::store::policy_row::Row;
-
-    let mut r = register((0..6).map(|day| citizen("An", Gender::Male, &format!("1960-01-1{day}"))));
-    for (uid, (given, expected)) in
-        (1..).zip([(12, 12), (133, 133), (0, 13), (400, 400), (401, 401), (0, 402)])
-    {
-        applied(&run_confirmed(&mut r, documented(dies(uid, "2026-05-01"), &format!("TLKT {given}/2026"))));
-        let number = r.policy_rows.values().find_map(|it| match &it.row {
-            Some(Row::Act(act)) if act.person_uids == [uid] => Some(act.number),
-            _ => None,
-        });
-        assert_eq!(number, Some(expected));
-    }
-}

@@ -50,7 +50,7 @@ pub(super) async fn count(
                     WriteKind::Marriage => (PopulationEvent::Marriage, act.person_uids.len() as u64),
                     _ => continue,
                 };
-                let act = view.act(act)?;
+                let act = view.counted_act(&act)?;
                 // As in other counts, an event without a month counts when it is recorded.
                 let month = act
                     .on

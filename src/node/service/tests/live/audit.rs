@@ -48,7 +48,8 @@ const LOOKUPS: [&str; 25] = [
 
 /// The methods that read the audit trail, verify receipts, count people or list requests. They are audited too, and some of them succeed
 /// with an empty request.
-const TRAIL: [&str; 10] = [
+const TRAIL: [&str; 11] = [
+    "Office/CountActs",
     "Office/ListActs",
     "ChangeRequests/ListChangeRequests",
     "Statistics/CountPopulation",

@@ -29,7 +29,7 @@ use dancu_proto::store::{
 };
 
 use super::commands::{Commands, op_sha256, undecodable};
-use super::{audit_catalog, compact, expiry, residents, rosters, write_log};
+use super::{audit_catalog, books, compact, expiry, residents, rosters, write_log};
 use crate::storage::error::StorageError;
 use crate::storage::state::database::prepared::Record;
 use crate::storage::state::database::staged::Tables;
@@ -199,6 +199,9 @@ impl<'a> EntryBuilder<'a> {
             _ if level < level::VERSION_6 => return Ok(None),
             Some(Op::IndexConsents(_)) => {
                 reply::Reply::ResidentsIndexed(rosters::index_consents(tables, time_ms, None)?)
+            }
+            Some(Op::CompleteBooks(_)) if level >= level::VERSION_7 => {
+                reply::Reply::ResidentsIndexed(books::complete(tables)?)
             }
             Some(Op::GrantConsent(_)) => {
                 // Marks the index as complete if there is no consent yet.

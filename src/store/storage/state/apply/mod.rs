@@ -2,6 +2,7 @@
 //! entry are written atomically.
 
 pub(super) mod audit_catalog;
+mod books;
 pub(super) mod changes;
 pub(super) mod commands;
 pub(super) mod compact;

@@ -16,7 +16,7 @@ use crate::storage::state::tables::{CONSENT_INDEX_KEY, CONSENTS, Table, decode_a
 /// The consents that one log entry adds.
 const STEP: usize = 256;
 
-/// Writes the rows that [`Rosters`] has collected.
+/// Writes the rows of the policy table among these effects.
 pub(crate) fn write(tables: &mut Tables<'_>, effects: Vec<Effect>) {
     for effect in effects {
         match effect {

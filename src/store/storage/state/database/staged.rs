@@ -10,21 +10,23 @@ use std::cell::RefCell;
 use std::ops::Bound;
 use std::sync::Arc;
 
+use dancu_domain::book::{EntryKey, Index};
 use dancu_domain::command::{Alias, View};
 use dancu_domain::policy::{Policies, PolicyKey};
+use dancu_proto::registry::CivilAct;
 use dancu_proto::store::{
     AuditLogRow, HolderRow, NodeRow, PersonRow, PersonalIdRow, PolicyRow, ReceiptKeysRow,
 };
 use dancu_runtime::reads;
 use rocksdb::{DBRawIterator, ReadOptions};
 
-use super::generation::{Generation, RawRow, Value};
+use super::generation::{Generation, RawRow, Value, up_to_end_of};
 use super::prepared::Record;
 use super::rows::Rows;
 use crate::storage::error::StorageError;
 use crate::storage::state::tables::{
-    Row, Table, audit_log_key, checked_row, history_key, holder_key, id_key, id_of, personal_id_key,
-    policy_key, receipt_keys_key, shared_part,
+    Row, Table, audit_log_key, checked_row, decode_as, history_key, holder_key, id_key, id_of,
+    personal_id_key, policy_key, receipt_keys_key, shared_part,
 };
 
 /// The tables of a generation and the layers above them.
@@ -211,6 +213,19 @@ impl View for Tables<'_> {
     fn policy_row(&self, key: &PolicyKey) -> Result<Option<PolicyRow>, StorageError> {
         let row = self.row(&policy_key(key))?.map(|stored| checked_row(key, stored)).transpose()?;
         Ok(row.map(|row| PolicyRow { row: Some(row) }))
+    }
+
+    fn book_index(&self, index: Index<'_>, prefix: &str) -> Result<Vec<(String, CivilAct)>, StorageError> {
+        let start = policy_key(&index.key("")).len();
+        let prefix = policy_key(&index.key(prefix));
+        reads::access(|| {
+            let stored = self.generation.rows_from(Table::Policy, &prefix, up_to_end_of(&prefix));
+            let rows = self.scan(Table::Policy, (&prefix, &prefix), stored).map(|row| {
+                let (key, value) = row?;
+                Ok((String::from_utf8_lossy(&key[start..]).into_owned(), decode_as::<EntryKey>(&value)?))
+            });
+            rows.collect()
+        })
     }
 
     fn policies(&self) -> Arc<Policies> {

@@ -1,15 +1,18 @@
 //! Reads the register books: see `domain::book`.
 
 use dancu_domain::book::{EntryKey, Index};
+use dancu_domain::command;
 use dancu_proto::registry::CivilAct;
+use dancu_proto::store::BookProgressRow;
 use rocksdb::ReadOptions;
 
 use super::view::StateView;
 use crate::storage::error::StorageError;
-use crate::storage::state::tables::{Table, decode_as, policy_key};
+use crate::storage::state::database::staged::Tables;
+use crate::storage::state::tables::{BOOK_PROGRESS_KEY, OFFICE_ENTRIES, Table, decode_as, policy_key};
 
 impl StateView {
-    /// The first `limit` entries of an index after a position, each with its own position. Entries that are newer than this view are
+    /// The first `limit` rows of an index after a position, each with its own position. Entries that are newer than this view are
     /// left out.
     ///
     /// # Errors
@@ -35,5 +38,19 @@ impl StateView {
             }
         }
         Ok(acts)
+    }
+
+    /// The current content of the entry to which a row of an index leads.
+    #[doc(hidden)]
+    pub fn book_entry(&self, row: &CivilAct) -> Result<CivilAct, StorageError> {
+        Ok(command::book_entry(&Tables::new(&self.generation), row)?.act.unwrap_or_default())
+    }
+
+    /// Whether the content of every entry is stored.
+    #[doc(hidden)]
+    pub fn has_complete_books(&self) -> Result<bool, StorageError> {
+        let is_empty = self.generation.rows_with(Table::Policy, OFFICE_ENTRIES).next().transpose()?.is_none();
+        Ok(is_empty
+            || self.generation.row::<BookProgressRow>(BOOK_PROGRESS_KEY)?.is_some_and(|row| row.complete))
     }
 }

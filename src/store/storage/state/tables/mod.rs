@@ -129,6 +129,7 @@ rows! {
     Policy: PolicyRow;
     Meta: store::Applied, StoredMembership, ReceiptKeysRow, AuditLogRow, WriteLogStart, store::ResidentIndexRow;
     Meta: store::AuditCatalogEntry, store::AuditCatalogHead, store::DeletedConsentsRow, store::ConsentIndexRow;
+    Meta: store::BookProgressRow;
 }
 
 pub(crate) fn record(row: &PersonRow) -> Result<&Person, StorageError> {
@@ -176,6 +177,12 @@ pub(crate) const RESIDENT_INDEX_KEY: &[u8] = b"residents";
 /// Row of the meta table: how far consents have been added to the rosters.
 pub(crate) const CONSENT_INDEX_KEY: &[u8] = b"consents";
 
+/// Row of the meta table: how far the entries from cluster version 6 have got their content.
+pub(crate) const BOOK_PROGRESS_KEY: &[u8] = b"books";
+
+/// Key prefix of the indexes that list each office's entries by time. The office's ID, a zero byte and the position follow.
+pub(crate) const OFFICE_ENTRIES: &[u8] = b"kt";
+
 /// Key of the row of the meta table for a record of the write log.
 pub(crate) fn write_record_key(position: u64) -> Vec<u8> {
     [WRITE_RECORDS, &position.to_be_bytes()].concat()
@@ -203,6 +210,9 @@ pub(crate) fn policy_key(key: &PolicyKey) -> Vec<u8> {
         PolicyKey::TokenKey(agency) => [b"t", agency.as_bytes()].concat(),
         PolicyKey::Issuer(name) => [b"i", name.as_bytes()].concat(),
         PolicyKey::Book(key) => [b"k", key.as_bytes()].concat(),
+        PolicyKey::BookEntry(revision, uid) => {
+            [b"j", &revision.to_be_bytes()[..], &uid.to_be_bytes()].concat()
+        }
         PolicyKey::Recovery => b"l".to_vec(),
         PolicyKey::Restriction => b"s".to_vec(),
         PolicyKey::Share(node_id, name) => [b"h", &node_id.to_be_bytes()[..], name.as_bytes()].concat(),

@@ -82,6 +82,7 @@ fn keys(table: Table) -> Vec<Vec<u8>> {
             tables::DELETED_CONSENTS_KEY.to_vec(),
             tables::RESIDENT_INDEX_KEY.to_vec(),
             tables::CONSENT_INDEX_KEY.to_vec(),
+            tables::BOOK_PROGRESS_KEY.to_vec(),
         ],
     }
 }

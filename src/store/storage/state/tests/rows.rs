@@ -1,6 +1,6 @@
 //! Tests the typed rows of the policy table.
 
-use dancu_domain::book::{EntryKey, Index};
+use dancu_domain::book::{ContentKey, EntryKey, Index};
 use dancu_domain::command::View as _;
 use dancu_domain::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey};
 use dancu_domain::policy::budget::{CallsKey, GuessesKey, ShareKey};
@@ -11,7 +11,7 @@ use dancu_domain::policy::keys::{
 use dancu_domain::policy::officers::OfficerReadsKey;
 use dancu_domain::requests::{ChangeRequestKey, OpenRequestsKey, QueuedKey, RequestsOfKey};
 use dancu_domain::rows::{PolicyKey, RowKey};
-use dancu_proto::registry::RequestContext;
+use dancu_proto::registry::{CivilAct, RequestContext};
 use dancu_proto::store::PolicyRow;
 use dancu_proto::store::policy_row::Row;
 
@@ -31,6 +31,7 @@ fn example<K: RowKey<Value: Default>>(key: K, bytes: &'static [u8]) -> Example {
 
 pub(super) fn of_each_kind() -> Vec<Example> {
     let context = RequestContext { agency_id: "A".into(), officer_id: "17".into(), ..Default::default() };
+    let act = CivilAct { revision: 2, person_uids: vec![1], ..Default::default() };
     let slot = |slot| SlotKey { roster: "A", slot };
     vec![
         example(AgencyKey("A"), b"aA"),
@@ -57,6 +58,7 @@ pub(super) fn of_each_kind() -> Vec<Example> {
         example(slot(Slot::Due { at_ms: 2, member: 1 }), b"wA\0d\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x01"),
         example(SubscribersKey(1), b"b\0\0\0\0\0\0\0\x01"),
         example(EntryKey { index: Index::Person(1), position: "x" }, b"kp1/x"),
+        example(ContentKey(&act), b"j\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x01"),
     ]
 }
 

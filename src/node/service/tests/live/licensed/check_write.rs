@@ -125,13 +125,17 @@ async fn moves_cannot_search_for_the_birth_date_of_a_person_in_another_province(
     }
 
     // An accepted check, a rejected check and a rejected batch each cost one guess.
-    let mut confirmed = checking("c-1", moves_in(1, 2020));
-    confirmed.context = fresh();
-    assert!(client().check_write(confirmed).await.unwrap().into_inner().changed);
-    let hidden = client().check_write(checking("c-2", moves_in(1, 1980))).await.unwrap_err();
+    let confirmed = vec![dancu_proto::registry::Doubt::BackdatedMove.into()];
+    let backdating = || fresh().map(|it| RequestContext { confirmed: confirmed.clone(), ..it });
+    let check = |year| dancu_proto::registry::CheckWriteRequest {
+        context: backdating(),
+        ..checking("", moves_in(1, year))
+    };
+    assert!(client().check_write(check(2020)).await.unwrap().into_inner().changed);
+    let hidden = client().check_write(check(1980)).await.unwrap_err();
     assert!(hidden.message().contains("birth_date") && reported_as(&hidden).1.is_empty(), "{hidden:?}");
     let batch = |year: u32| CommitBatchRequest {
-        context: fresh(),
+        context: backdating(),
         writes: vec![Write { write: Some(moves_in(1, year)) }],
         atomicity: Atomicity::AllOrNothing.into(),
     };
@@ -139,7 +143,8 @@ async fn moves_cannot_search_for_the_birth_date_of_a_person_in_another_province(
     let why = outcomes[0].rejection().unwrap();
     assert_eq!((why.reason(), why.field.as_str()), (ErrorReason::EventConflict, ""));
 
-    assert_eq!(police.checked(moves_in(1, 2010)).await, Err("GUESS_BUDGET".into()));
+    let over = client().check_write(check(2010)).await.unwrap_err();
+    assert_eq!(reported_as(&over).0, "GUESS_BUDGET");
     let blocked = client().commit_batch(batch(2010)).await.unwrap_err();
     assert_eq!(reported_as(&blocked).0, "GUESS_BUDGET");
     server.shutdown().await;

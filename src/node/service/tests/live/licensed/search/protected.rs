@@ -5,9 +5,10 @@
 use dancu_proto::registry::change_requests_client::ChangeRequestsClient;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    Adoption, Birth, ChangeRequestAction as Action, CheckWriteRequest, DiscloseAccessesRequest,
-    HouseholdRole, MergePersons, Move, Mover, ProtectionKind, Provenance, ReadHouseholdRequest,
-    ResidenceKind, SubmitChangeRequestRequest, TemporaryResidence, UpdatePerson,
+    Adoption, Birth, ChangeRequestAction as Action, CheckWriteRequest, CountActsRequest,
+    DiscloseAccessesRequest, HouseholdRole, ListActsRequest, MergePersons, Move, Mover, ProtectionKind,
+    Provenance, ReadHouseholdRequest, ResidenceKind, SubmitChangeRequestRequest, TemporaryResidence,
+    UpdatePerson,
 };
 
 use super::super::protection::{address, commit, order};
@@ -147,6 +148,7 @@ impl Registers {
     }
 
     /// Two women each give birth, and each child is adopted by another woman. The second registry swaps the birth mothers.
+    /// All four acts are in the agency's own register book.
     async fn seal_past(&self, seed: u64, random: &mut ChaCha8Rng) -> Scene {
         let at_home = |n| added(Person { permanent_residence: address(HOME), ..woman(seed, n) });
         let (women, revision) = self.apply(["G01"; 2], |_| (0..4).map(at_home).collect()).await;
@@ -163,7 +165,7 @@ impl Registers {
             };
             vec![birth(0), birth(1)]
         };
-        let (children, _) = self.apply(["G01"; 2], births).await;
+        let (children, _) = self.apply([AGENCY; 2], births).await;
         self.subscribe(children[0]).await;
         let adopted = |i: usize| {
             let (child, mother) = (by_uid(children[i]), by_uid(women[2 + i]));
@@ -175,7 +177,7 @@ impl Registers {
                 ..Adoption::default()
             }))
         };
-        self.apply(["G01"; 2], |_| vec![adopted(0), adopted(1)]).await;
+        self.apply([AGENCY; 2], |_| vec![adopted(0), adopted(1)]).await;
         let moves =
             |_| children.iter().map(|uid| moved(*uid, address(HOME), ResidenceKind::Permanent, "")).collect();
         self.apply(["H46", "H79"], moves).await;
@@ -355,7 +357,12 @@ fn aimed(about: &About, is_of_past: bool, random: &mut ChaCha8Rng) -> Vec<Questi
         ("PopulationRegistry/FindPersons", find.encode_to_vec()),
         ("DataAccess/ReadHousehold", household.encode_to_vec()),
         ("Statistics/CountPopulation", count.encode_to_vec()),
+        ("Office/CountActs", CountActsRequest { context: fresh(), year: TODAY.year }.encode_to_vec()),
     ]);
+    for person in [None, by_uid(*uid), by_uid(*other)] {
+        let newest = ListActsRequest { context: fresh(), person, limit: 8, ..Default::default() };
+        all.push(("Office/ListActs", newest.encode_to_vec()));
+    }
     let child = Some(Person { birth_date: Some(TODAY), birth_name: called("An"), ..named() });
     let writes = [
         replaced(*uid, like.clone()),

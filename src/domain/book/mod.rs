@@ -1,9 +1,15 @@
-//! The register books: each civil act has a number within its office, kind and year. `command::rules::book` adds the entries.
+//! The register books: each civil act has an entry, with a number within its office, kind and year.
 //!
-//! An entry never changes. Whether its act has been annulled or corrected follows from the person's [facts](crate::facts) when it is
-//! read, so no other rule needs to know about the books. Each [`Index`] has a copy of the entry in the policy table.
+//! An entry owns its content: the parties as registered, and a note for each later correction or annulment. The content is one row
+//! ([`ContentKey`]), and each [`Index`] has a row that leads to it. `command::rules::book` writes both.
+//!
+//! Cluster version 6 stored only the rows of the indexes. The content of such an entry is computed from the history whenever it is read,
+//! until the leader has stored it in version 7.
+
+use std::collections::BTreeMap;
 
 use dancu_proto::registry::{CivilAct, EndCause, Fact, FactKind, FactSource, PartialDate, WriteKind};
+use dancu_proto::store::{BookEntry, PolicyRow};
 
 use crate::rows::{PolicyKey, RowKey, stored_as};
 use crate::text;
@@ -27,11 +33,36 @@ pub enum Index<'a> {
     Book(&'a str, WriteKind, u32),
     /// All entries of an office, newest first.
     Office(&'a str),
-    /// The entries about a record, newest first.
+    /// The entries about a record and those that were merged into it, newest first.
     Person(u64),
 }
 
-/// The entry at a position of an index.
+/// The content of the entry to which a row of an index leads.
+pub struct ContentKey<'a>(pub &'a CivilAct);
+
+impl RowKey for ContentKey<'_> {
+    stored_as!(BookEntry(BookEntry));
+
+    /// The writes of an atomic batch share their revision, but no person.
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::BookEntry(self.0.revision, first_uid(self.0))
+    }
+}
+
+/// The record that an act was about when it was registered.
+pub fn first_uid(act: &CivilAct) -> u64 {
+    act.person_uids.first().copied().unwrap_or_default()
+}
+
+/// The largest number of an entry.
+pub const MAX_NUMBER: u32 = 999_999;
+
+/// The position of a number in its book. The positions of further entries with that number begin with it.
+pub fn position_of(number: u32) -> String {
+    format!("{number:010}")
+}
+
+/// The row at a position of an index: the entry as first recorded, without its content.
 pub struct EntryKey<'a> {
     pub index: Index<'a>,
     pub position: &'a str,
@@ -48,11 +79,29 @@ impl RowKey for EntryKey<'_> {
 impl Index<'_> {
     /// The key of the entry at a position. The empty position of a book holds the entry from which its numbers continue.
     pub fn key(self, position: &str) -> PolicyKey {
-        PolicyKey::Book(match self {
+        PolicyKey::Book(self.path(position))
+    }
+
+    /// The rows among `rows` whose positions in this index begin with `prefix`; `None` for a deletion.
+    pub(crate) fn rows_in(
+        self,
+        rows: &BTreeMap<PolicyKey, PolicyRow>,
+        prefix: &str,
+    ) -> impl Iterator<Item = (String, Option<CivilAct>)> {
+        let start = self.path("");
+        rows.range(self.key(prefix)..).map_while(move |(key, stored)| {
+            let PolicyKey::Book(path) = key else { return None };
+            let position = path.strip_prefix(&start).filter(|position| position.starts_with(prefix))?;
+            Some((position.to_owned(), stored.row.clone().and_then(EntryKey::from_row)))
+        })
+    }
+
+    fn path(self, position: &str) -> String {
+        match self {
             Self::Book(agency, kind, year) => format!("n{agency}\0{}/{year}/{position}", kind as i32),
             Self::Office(agency) => format!("t{agency}\0{position}"),
             Self::Person(uid) => format!("p{uid}/{position}"),
-        })
+        }
     }
 }
 
@@ -67,7 +116,8 @@ pub fn given_number(kind: WriteKind, document: &str) -> Option<(u32, u32)> {
     let suffix = suffix.split(|c| is_named && " ,;".contains(c)).next()?;
     let (_, names) = KINDS.iter().find(|(known, _)| *known == kind)?;
     let is_own = |part: &str| names.contains(&letters(part).as_str());
-    let number = before[name.len()..].trim().parse().ok().filter(|number| (1..1_000_000).contains(number))?;
+    let number =
+        before[name.len()..].trim().parse().ok().filter(|number| (1..=MAX_NUMBER).contains(number))?;
     (is_own(name) && is_own(suffix)).then_some((number, year.parse().ok()?))
 }
 
@@ -83,6 +133,8 @@ pub struct State {
     pub is_annulled: bool,
     /// The registered spouse; 0 if there is none.
     pub spouse: u64,
+    /// The write that annulled the act, or else the last one that corrected it.
+    pub changed_by: Option<FactSource>,
 }
 
 /// Whether an act of this kind records a fact or its end.
@@ -95,12 +147,14 @@ pub fn state(kind: WriteKind, revision: u64, facts: &[Fact]) -> Option<State> {
     let is_its = |source: &Option<FactSource>| source.as_ref().is_some_and(|it| it.revision == revision);
     let of = |fact: &Fact| {
         let spouse = if fact.kind() == FactKind::Marriage { fact.other_uid } else { 0 };
-        let whole = State { on: fact.since, is_annulled: fact.annulled.is_some(), spouse };
+        let changed_by = fact.annulled.clone().or_else(|| fact.corrected.clone());
+        let whole = State { on: fact.since, is_annulled: fact.annulled.is_some(), spouse, changed_by };
         match (kind, fact.kind()) {
             (WriteKind::Divorce, FactKind::Marriage) => {
                 let end =
                     fact.ends.iter().find(|end| end.cause() == EndCause::Divorce && is_its(&end.recorded))?;
-                Some(State { on: end.on, is_annulled: whole.is_annulled || end.annulled.is_some(), spouse })
+                let changed_by = end.annulled.clone().or_else(|| fact.annulled.clone());
+                Some(State { on: end.on, is_annulled: changed_by.is_some(), spouse, changed_by })
             }
             (WriteKind::Death, FactKind::Death)
             | (WriteKind::Marriage, FactKind::Marriage)
