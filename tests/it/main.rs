@@ -27,6 +27,7 @@ mod register_desk;
 mod register_tools;
 mod release_check;
 mod released_api;
+mod released_services;
 mod sandbox;
 mod standing;
 mod support_bundle;
