@@ -32,11 +32,18 @@ impl Shared {
         if known.is_some_and(is_other) {
             return Err(status::denied(ErrorReason::OtherCluster, api::CLUSTER_NOT_CONTINUED));
         }
-        if role.is_agency() && !defect::has(Defect::UnconfirmedRecovery) {
-            let served = self.node.serves_agencies();
-            served.map_err(|why| status::denied(ErrorReason::RecoveryUnconfirmed, why))?;
+        if role.is_agency() {
+            self.check_recovery_confirmed()?;
         }
         Ok(())
+    }
+
+    /// Recovered policies may be out of date, so they permit nothing until an operator has confirmed the recovery.
+    pub(super) fn check_recovery_confirmed(&self) -> Result<(), Status> {
+        if defect::has(Defect::UnconfirmedRecovery) {
+            return Ok(());
+        }
+        self.node.serves_agencies().map_err(|why| status::denied(ErrorReason::RecoveryUnconfirmed, why))
     }
 
     /// Adds the id of this cluster to a response.

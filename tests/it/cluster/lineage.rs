@@ -66,6 +66,8 @@ async fn confirm(address: &str) {
     let request = api::read(api::by_uid(1), ReadOptions::default());
     let (_, reason, _) = api::refusal(api::registry(address).read_person(request).await);
     assert_eq!(reason, "RECOVERY_UNCONFIRMED");
+    let (code, out, error) = command::run(["stats", "--exact", "-e", address]);
+    assert!(code != 0 && error.contains("recover confirm"), "{code} {out}{error}");
     let (code, out, _) = command::run(["cluster", "status", "-e", address]);
     assert!(code == 0 && out.starts_with("AGENCIES ARE REFUSED"), "{code} {out}");
     let (code, out, error) = command::run(["recover", "confirm", "--yes", "-e", address]);

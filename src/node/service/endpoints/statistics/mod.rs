@@ -145,6 +145,10 @@ impl CountQuery {
             )
             .into());
         }
+        // Anybody may call these methods, but exact counts depend on an agency's policy.
+        if self.exact {
+            call.shared.check_recovery_confirmed()?;
+        }
         let view = call.read(Some(options), |permissions| self.authorize(permissions)).await?;
         call.access_record.set_fields(self.counted);
         call.access_record.set_result(if self.exact { "EXACT" } else { "PUBLISHED" });
