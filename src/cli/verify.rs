@@ -370,11 +370,11 @@ mod tests {
             "--require=exact",
         ]);
         let claims = claims.expect("the options exist");
-        for number in 1..=25 {
+        let attributes = <Attribute as dancu_proto::json::Words>::NUMBERS;
+        for &number in attributes.iter().filter(|number| **number != 0) {
             let made = claims.iter().filter(|claim| claim.attribute == number).count();
             assert_eq!(made, 1, "{:?}", Attribute::try_from(number));
         }
-        assert_eq!(claims.len(), 25);
         assert!(claims.iter().all(|claim| claim.required_strength() == MatchStrength::Exact));
     }
 

@@ -64,7 +64,7 @@
 //! which need version 5, so the first write to the registry raises a cluster of versions 2 to 4.
 //!
 //! To add a version, add a row to this table and a match arm to [`added`], and raise [`HIGHEST`]. For each new kind of command,
-//! make [`needed`] return the version that the command requires.
+//! and each new field of a write, make [`needed`] return the version that it requires.
 
 use std::slice;
 
@@ -120,21 +120,6 @@ pub const VERSION_6: u32 = 6;
 /// From this cluster version on, the entries of the register books own their content.
 #[doc(hidden)]
 pub const VERSION_7: u32 = 7;
-
-/// Operations added after the first release, each with the cluster version that introduced it.
-const NEW_OPERATIONS: [(Operation, u32); 11] = [
-    (Operation::Statistics, CHANGES),
-    (Operation::DiscloseAccesses, CHANGES),
-    (Operation::Token, MARRIAGE_DAYS),
-    (Operation::Protect, VERSION_4),
-    (Operation::SeeProtected, VERSION_4),
-    (Operation::Report, FACTS),
-    (Operation::Review, FACTS),
-    (Operation::Approve, FACTS),
-    (Operation::ListResidents, FACTS),
-    (Operation::Annulment, FACTS),
-    (Operation::Subscribe, VERSION_6),
-];
 
 /// Maximum confirmed plausibility warnings that builds before [`VERSION_4`] accept in a request context.
 const CONFIRMED_BEFORE_VERSION_4: usize = 16;
@@ -303,11 +288,38 @@ fn of_agency(agency: &Agency) -> u32 {
         .max(needed_if(!agency.issuer.is_empty() || !agency.officers.is_empty(), VERSION_6))
 }
 
+fn of_operation(operation: Operation) -> u32 {
+    use Operation as O;
+    match operation {
+        O::Unspecified
+        | O::Find
+        | O::History
+        | O::VerifyCredential
+        | O::GrantConsent
+        | O::Create
+        | O::Update
+        | O::Patch
+        | O::Birth
+        | O::Death
+        | O::Marriage
+        | O::Move
+        | O::Correction
+        | O::Adoption
+        | O::SetStatus
+        | O::Merge
+        | O::PersonalId
+        | O::Credential
+        | O::Eid => LOWEST,
+        O::Statistics | O::DiscloseAccesses => CHANGES,
+        O::Token => MARRIAGE_DAYS,
+        O::Protect | O::SeeProtected => VERSION_4,
+        O::Report | O::Review | O::Approve | O::ListResidents | O::Annulment => FACTS,
+        O::Subscribe => VERSION_6,
+    }
+}
+
 /// An older build would reject the policy or drop a restriction, and in cluster versions 0 and 1 every node decides.
 fn of_policy(policy: &AccessPolicy) -> u32 {
-    let of_operation = |operation| {
-        NEW_OPERATIONS.iter().find(|(new, _)| *new == operation).map_or(LOWEST, |(_, level)| *level)
-    };
     let papers = policy.papers.iter().copied().map(of_credential_type);
     let is_strict =
         policy.require_living || policy.require_case || super::policy::officers::requires_officer(policy);
@@ -356,6 +368,19 @@ mod tests {
         }
         assert!(!is_known(HIGHEST + 1));
         assert_eq!(added(u32::MAX), "");
+    }
+
+    /// An older leader would drop the field, and acknowledge the write.
+    #[test]
+    fn record_with_a_field_that_release_0_6_0_lacks_needs_a_later_version() {
+        use dancu_proto::registry::PersonField;
+
+        let fields = <PersonField as dancu_proto::json::Words>::NUMBERS;
+        let has_new_field = fields.iter().any(|number| *number > PersonField::EidAccount as i32);
+        let create =
+            CreatePerson { person: Some(dancu_testkit::fixtures::full_person()), ..Default::default() };
+        let needed = of_write(&Write { write: Some(Kind::Create(create.into())) });
+        assert_eq!(needed > VERSION_6, has_new_field);
     }
 
     #[test]

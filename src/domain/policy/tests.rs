@@ -433,3 +433,13 @@ fn calls_are_limited_per_day() {
     let (_, granted, _) = reserve(Some(row), 1, 100, 6 * day);
     assert_eq!(granted, 1);
 }
+
+/// A policy lists its fields, and `*` in a file is expanded when the file is applied.
+#[test]
+fn policy_with_all_fields_of_release_0_6_0_permits_whole_records() {
+    let read = (1..=F::EidAccount as i32).filter(|number| F::try_from(*number).is_ok()).collect();
+    let policy = AccessPolicy { read, sensitive: true, ..bank() };
+    let permissions =
+        policies(agency()).with(&row(R::Policy(policy))).permissions("BANK", &good(), |_| None, 1).unwrap();
+    assert_eq!(refused(permissions.may_read_whole()), "");
+}

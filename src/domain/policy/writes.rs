@@ -207,7 +207,26 @@ impl Permissions {
                 }
                 annul.kind()
             }
-            _ => return Ok(()),
+            // Each of these has an operation of its own, which permits all that it writes.
+            Some(
+                Life::Birth(_)
+                | Life::Death(_)
+                | Life::Marriage(_)
+                | Life::Divorce(_)
+                | Life::SpouseDeath(_)
+                | Life::Move(_)
+                | Life::Deregistration(_)
+                | Life::Correction(_)
+                | Life::Adoption(_)
+                | Life::Recognition(_)
+                | Life::AnnulDeath(_)
+                | Life::AnnulMarriage(_)
+                | Life::AnnulMerge(_)
+                | Life::AnnulBirth(_)
+                | Life::RenumberAct(_)
+                | Life::RevivePersonalId(_),
+            )
+            | None => return Ok(()),
         };
         match kind {
             FactKind::Nationality => self.may_write(&[PersonField::Nationalities], at),

@@ -165,6 +165,18 @@ async fn cluster_roles_every_method_requires_its_role() {
     assert!(methods.len() > 40, "only {} methods", methods.len());
 }
 
+/// A method that was added to a released service has a default body, so the node compiles without a handler for it.
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_roles_every_method_has_a_handler() {
+    let cluster = Cluster::waiting(1, |_| {});
+    let channels = channels(&cluster);
+    for method in methods() {
+        let permitted = expected(&method.name).iter().position(|may| *may).unwrap();
+        let code = call(&channels[permitted], &method, Bytes::new()).await.err().map(|status| status.code());
+        assert_ne!(code, Some(tonic::Code::Unimplemented), "{}", method.name);
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_roles_calls_in_the_name_of_another_agency_are_refused() {

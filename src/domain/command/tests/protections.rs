@@ -478,3 +478,57 @@ fn annulled_death_restores_a_sealed_marriage_that_the_record_shows() {
         assert_eq!([1, 2].map(|uid| record(&r, uid).relations[0].kind()), [RelationKind::Spouse; 2]);
     }
 }
+
+/// The match has no default arm, so that the author of a new field decides whether it tells where a person is.
+#[test]
+fn every_field_of_the_whereabouts_is_hidden_and_survives_a_write() {
+    for field in <F as dancu_proto::json::Words>::NUMBERS.iter().map(|number| F::try_from(*number).unwrap()) {
+        let tells_whereabouts = match field {
+            F::PermanentResidence
+            | F::CurrentResidence
+            | F::TemporaryResidences
+            | F::Absence
+            | F::ResidenceFileNo
+            | F::HouseholdRole
+            | F::PhoneNumbers
+            | F::EmailAddresses => true,
+            F::Unspecified
+            | F::BirthName
+            | F::OtherNames
+            | F::PersonalId
+            | F::CancelledPersonalIds
+            | F::BirthDate
+            | F::Gender
+            | F::BirthPlace
+            | F::BirthRegistrationPlace
+            | F::PlaceOfOrigin
+            | F::OldIdNumbers
+            | F::Nationalities
+            | F::PhysicalStatus
+            | F::Ethnicity
+            | F::EthnicityName
+            | F::Religion
+            | F::BloodType
+            | F::Relations
+            | F::MaritalStatus
+            | F::Extensions
+            | F::Credentials
+            | F::EidAccount => false,
+        };
+        assert_eq!(WHEREABOUTS.contains(&field), tells_whereabouts, "{field:?}");
+    }
+
+    let full = dancu_testkit::fixtures::full_person();
+    let mut person = super::timelines::citizen("An", Gender::Male, "1960");
+    for field in WHEREABOUTS {
+        person.swap_field(field as u32, &mut full.clone());
+    }
+    person.residence_file_no = "HK1".into();
+    person.set_household_role(HouseholdRole::Head);
+    let mut r = register([person], &[], &[]);
+    applied(&run(&mut r, hide(1)));
+    let before = record(&r, 1);
+
+    assert!(applied(&send(&mut r, super::books::renames(1, "Bình", "TLCC 1/2026"))).2);
+    assert_eq!(access::changed(&before, &record(&r, 1), &WHEREABOUTS), []);
+}
