@@ -252,9 +252,13 @@ fn of_write(write: &Write) -> u32 {
 
 /// Whether a write is one of the annulments that cluster version 1 added. Builds of the first release do not know these writes.
 #[doc(hidden)]
-pub fn is_annulment(write: &Write) -> bool {
+pub fn is_version_1_annulment(write: &Write) -> bool {
     EventKind::of_write(write).is_some_and(|kind| kind.cluster_version == ANNULMENTS)
 }
+
+/// The released name.
+#[doc(hidden)]
+pub use is_version_1_annulment as is_annulment;
 
 /// Whether an event has a field that cluster version 6 added to its kind.
 fn needs_version_6(event: &Event) -> bool {

@@ -12,6 +12,7 @@
 //! |---|---|
 //! | whereabouts | [`WHEREABOUTS`], the provenance, and the authors of all versions, which are often local offices |
 //! | past | the versions before the protection, the provenance, and links to the person that relatives have lost |
+//! | any in force | the parties and notes of the person's entries in the register books |
 //! | any, even if it has ended | the protection itself |
 //!
 //! [`crate::facts::Visible`] applies a redaction to the facts.
@@ -43,9 +44,12 @@ pub const WHEREABOUTS: [F; 8] = [
 ];
 
 /// A record's protection of this kind, unless it has been lifted. It may have expired.
-pub fn ordered(person: &Person, kind: ProtectionKind) -> Option<&Protection> {
+pub fn unlifted(person: &Person, kind: ProtectionKind) -> Option<&Protection> {
     person.protections.iter().find(|it| it.kind() == kind && it.lifted_by.is_empty())
 }
+
+/// Deprecated: use [`unlifted`].
+pub use unlifted as ordered;
 
 /// Whether a protection is in force on a day.
 pub fn is_in_force(protection: &Protection, today: &PartialDate) -> bool {
@@ -66,7 +70,7 @@ pub fn inherit<'a>(
     today: &PartialDate,
 ) {
     for other in others.into_iter().filter(|other| is_in_force(other, today)) {
-        let own = ordered(person, other.kind()).filter(|own| is_in_force(own, today));
+        let own = unlifted(person, other.kind()).filter(|own| is_in_force(own, today));
         let ends_first =
             |own: &Protection| own.until.zip(other.until).is_some_and(|(a, b)| surely_before(&a, &b));
         let since_revision = own.map_or(0, |own| own.since_revision).max(other.since_revision);
@@ -89,7 +93,7 @@ pub use Redaction as Veil;
 impl Redaction {
     /// The redaction that a current record, which must not be merged, imposes on a day.
     pub fn of(current: &Person, today: &PartialDate) -> Self {
-        let in_force = |kind| ordered(current, kind).filter(|it| is_in_force(it, today));
+        let in_force = |kind| unlifted(current, kind).filter(|it| is_in_force(it, today));
         Self {
             whereabouts: in_force(ProtectionKind::Whereabouts).is_some(),
             sealed_before: in_force(ProtectionKind::Past).map(|seal| seal.since_revision),
@@ -132,7 +136,7 @@ impl Redaction {
     }
 
     /// A version as a reader sees it; `None` if it is sealed.
-    pub fn over(self, mut row: PersonRow) -> Option<PersonRow> {
+    pub fn redact(self, mut row: PersonRow) -> Option<PersonRow> {
         let person = row.person.as_mut().filter(|person| !self.seals(person.record_revision))?;
         self.hide_values(person);
         // A reader gets facts only through `facts::Visible`.
@@ -145,7 +149,7 @@ impl Redaction {
     }
 
     /// A version as statistics count it. A sealed version only loses its whereabouts, or the person would be counted as born twice.
-    pub fn over_counted(self, mut row: PersonRow) -> PersonRow {
+    pub fn redact_for_statistics(self, mut row: PersonRow) -> PersonRow {
         if let Some(person) = &mut row.person {
             let whereabouts = self.whereabouts || self.seals(person.record_revision);
             Self { whereabouts, ..self }.hide_values(person);
@@ -154,18 +158,28 @@ impl Redaction {
         row
     }
 
+    #[deprecated(note = "use `redact`")]
+    pub fn over(self, row: PersonRow) -> Option<PersonRow> {
+        self.redact(row)
+    }
+
+    #[deprecated(note = "use `redact_for_statistics`")]
+    pub fn over_counted(self, row: PersonRow) -> PersonRow {
+        self.redact_for_statistics(row)
+    }
+
     /// What a change feed must send for an unredacted change, although the redacted versions may be equal.
     pub fn resend(self, change: &PersonChange) -> Resend {
         use ProtectionKind::{Past, Whereabouts};
         let before = change.before.as_ref().and_then(|row| row.person.as_ref());
         let Some((before, after)) = before.zip(change.after.person.as_ref()) else { return Resend::NOTHING };
-        let begins = |kind| ordered(after, kind).is_some_and(|it| ordered(before, kind) != Some(it));
+        let begins = |kind| unlifted(after, kind).is_some_and(|it| unlifted(before, kind) != Some(it));
         let whereabouts = WHEREABOUTS.into_iter().collect();
         if begins(Past) || (self.is_active() && before.merged_into != after.merged_into) {
             Resend { fields: Fields::ALL, withdraws: true }
         } else if begins(Whereabouts) {
             Resend { fields: whereabouts, withdraws: true }
-        } else if !self.whereabouts && ordered(before, Whereabouts).is_some() {
+        } else if !self.whereabouts && unlifted(before, Whereabouts).is_some() {
             Resend { fields: whereabouts, withdraws: false }
         } else {
             Resend::NOTHING

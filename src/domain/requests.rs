@@ -130,7 +130,7 @@ impl Reach {
     pub fn for_request(self, request: &ChangeRequest, person: &Person, permissions: &Permissions) -> Self {
         let home = person.permanent_residence.as_ref().filter(|home| !units::communes_of(home).is_empty());
         let is_guest =
-            permissions.is_of_communes() && home.is_some_and(|home| !permissions.covers_address(home));
+            permissions.has_commune_limit() && home.is_some_and(|home| !permissions.covers_address(home));
         let is_about_stay = request.kind() == Kind::Report
             && request
                 .fields()
@@ -247,7 +247,7 @@ pub fn shown(
 
 /// The queues in which the caller finds the requests that it reviews.
 pub fn queues_to_review(permissions: &Permissions, agency: &str) -> Vec<String> {
-    let units = permissions.units().chain((!permissions.is_of_provinces()).then_some(NATIONAL));
+    let units = permissions.units().chain((!permissions.is_limited_to_units()).then_some(NATIONAL));
     units.map(str::to_owned).chain([queue_of_proposals(agency)]).collect()
 }
 

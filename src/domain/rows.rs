@@ -1,11 +1,11 @@
-//! Typed keys for the *policy table*, which holds all replicated rows that are not records or their indexes.
+//! Typed keys for the *policy table*, which holds agencies, policies, consents, feeds, change requests and the register books.
 //!
 //! Each kind of row has a [`RowKey`] in the module that owns it, which determines the type of its value. Storage, which handles
 //! all kinds alike, uses [`PolicyKey`] and [`Row`]. It reports a value of the wrong type as corruption: see [`PolicyKey::holds`].
 
 use dancu_proto::store::policy_row::Row;
 
-use crate::book::{ContentKey, EntryKey};
+use crate::book::{BookEntryKey, BookIndexKey};
 use crate::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey};
 use crate::policy::budget::{CallsKey, GuessesKey, ShareKey};
 use crate::policy::keys::{
@@ -163,8 +163,8 @@ impl PolicyKey {
             Self::Roster(_, Slot::Change { .. } | Slot::Due { .. }) => SlotKey::holds(row),
             Self::Subscribers(_) => SubscribersKey::holds(row),
             Self::Issuer(_) => IssuerKey::holds(row),
-            Self::Book(_) => EntryKey::holds(row),
-            Self::BookEntry(..) => ContentKey::holds(row),
+            Self::Book(_) => BookIndexKey::holds(row),
+            Self::BookEntry(..) => BookEntryKey::holds(row),
         }
     }
 }

@@ -16,7 +16,8 @@ mod m {
     include!(concat!(env!("OUT_DIR"), "/messages.rs"));
 }
 
-/// The role that a method requires of its caller.
+/// The role that a method requires of its caller. Every agency has all three roles of agencies, which only classify calls: its policies
+/// decide what it may do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
     /// Any client with a certificate. The method returns no records.
@@ -36,7 +37,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// Whether only agencies have this role. Their policies then decide what they may read, verify and write.
+    /// Whether only agencies have this role.
     pub fn is_agency(self) -> bool {
         match self {
             Self::Reader | Self::Verifier | Self::Writer => true,

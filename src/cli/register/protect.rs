@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use dancu_domain::date::surely_before;
-use dancu_domain::protection::ordered;
+use dancu_domain::protection::unlifted;
 use dancu_proto::registry::Write;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
@@ -70,7 +70,7 @@ fn notices(set: &SetProtection, before: Option<&Person>, written: &Written) -> V
     }
     let is_whereabouts = set.kind() == ProtectionKind::Whereabouts;
     if let Some(before) = before.filter(|_| written.changed)
-        && let Some(held) = ordered(before, set.kind())
+        && let Some(held) = unlifted(before, set.kind())
     {
         if let Some((new, old)) = set.until.zip(held.until).filter(|(new, old)| surely_before(new, old)) {
             let (decision, former, until) = (&held.decision, words::date(old), words::date(new));

@@ -1,7 +1,7 @@
 //! The register books: each civil act has an entry, with a number within its office, kind and year.
 //!
 //! An entry owns its content: the parties as registered, and a note for each later correction or annulment. The content is one row
-//! ([`ContentKey`]), and each [`Index`] has a row that leads to it. `command::rules::book` writes both.
+//! ([`BookEntryKey`]), and each [`Index`] has a row that leads to it. `command::rules::book` writes both.
 //!
 //! Cluster version 6 stored only the rows of the indexes. The content of such an entry is computed from the history whenever it is read,
 //! until the leader has stored it in version 7.
@@ -38,9 +38,9 @@ pub enum Index<'a> {
 }
 
 /// The content of the entry to which a row of an index leads.
-pub struct ContentKey<'a>(pub &'a CivilAct);
+pub struct BookEntryKey<'a>(pub &'a CivilAct);
 
-impl RowKey for ContentKey<'_> {
+impl RowKey for BookEntryKey<'_> {
     stored_as!(BookEntry(BookEntry));
 
     /// The writes of an atomic batch share their revision, but no person.
@@ -63,12 +63,12 @@ pub fn position_of(number: u32) -> String {
 }
 
 /// The row at a position of an index: the entry as first recorded, without its content.
-pub struct EntryKey<'a> {
+pub struct BookIndexKey<'a> {
     pub index: Index<'a>,
     pub position: &'a str,
 }
 
-impl RowKey for EntryKey<'_> {
+impl RowKey for BookIndexKey<'_> {
     stored_as!(Act(CivilAct));
 
     fn untyped(&self) -> PolicyKey {
@@ -92,7 +92,7 @@ impl Index<'_> {
         rows.range(self.key(prefix)..).map_while(move |(key, stored)| {
             let PolicyKey::Book(path) = key else { return None };
             let position = path.strip_prefix(&start).filter(|position| position.starts_with(prefix))?;
-            Some((position.to_owned(), stored.row.clone().and_then(EntryKey::from_row)))
+            Some((position.to_owned(), stored.row.clone().and_then(BookIndexKey::from_row)))
         })
     }
 

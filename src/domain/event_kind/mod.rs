@@ -29,15 +29,16 @@ pub struct EventKind {
     pub is_correctable: bool,
     /// Whether it is one act of several people, of whom only one needs to live in the writer's area.
     pub is_joint: bool,
-    /// Whether the audit trail records it as being about both of the people that it names, not only the first.
-    pub is_mutual: bool,
-    /// Whether it annuls an act that the writer may have registered for someone who lives elsewhere.
-    pub annuls_act: bool,
+    /// Whether the audit trail records it as being about everyone whom it changes, not only the first person.
+    pub audits_all_as_subjects: bool,
+    /// Whether it annuls an act that the writer may have registered for someone who lives elsewhere, named by a number alone.
+    pub may_annul_for_outsider: bool,
     /// The kinds of entry that it can correct in the writer's own register book, wherever their people live now.
     pub corrects_entries: &'static [WriteKind],
     /// The fields on which a rejection can depend. A writer learns the reason only if it may read them all.
     pub rejection_fields: &'static [PersonField],
-    /// The plausibility warnings that it can raise.
+    /// The plausibility warnings that it can raise. Listing `AnnulledBefore` also turns on the check for an event that comes from an
+    /// outdated list, which every dated event needs.
     pub warnings: &'static [Doubt],
 }
 
@@ -88,7 +89,7 @@ impl EventKind {
 
     /// Whether a writer can name someone who lives elsewhere by a number alone. See `policy::outsiders`.
     pub fn admits_outsider_by_number(&self) -> bool {
-        self.annuls_act || self.write == WriteKind::Move
+        self.may_annul_for_outsider || self.write == WriteKind::Move
     }
 }
 

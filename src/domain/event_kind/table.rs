@@ -1,13 +1,13 @@
 //! The descriptor of each kind of event.
 //!
 //! A rule that reads another field must add it to `rejection_fields`, or apply only to agencies that may read it. A rule that
-//! raises another warning must add it to `warnings`; the unit tests fail otherwise.
+//! raises another warning must add it to `warnings`; a unit test fails if it triggers an unlisted one.
 
 use dancu_proto::registry::{Doubt as D, Operation, PersonField as F, WriteKind};
 
 use super::EventKind;
 use crate::level::{ANNULMENTS, FACTS, LOWEST, VERSION_6, VERSION_7};
-use crate::policy::rejection_fields::{FIELDS_READ_BY_RULES, PERSONAL_ID_FIELDS};
+use crate::policy::rejection_fields::{DEFAULT_REJECTION_FIELDS, PERSONAL_ID_FIELDS};
 
 impl EventKind {
     pub const BIRTH: Self = Self {
@@ -17,8 +17,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: false,
         is_joint: true,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
         rejection_fields: &[
             F::BirthName,
@@ -51,8 +51,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[WriteKind::Death],
         // A death is checked against later marriages, children and documents. It also changes the record
         // of a spouse, who may be identified only by a document.
@@ -82,8 +82,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: true,
-        is_mutual: true,
-        annuls_act: false,
+        audits_all_as_subjects: true,
+        may_annul_for_outsider: false,
         corrects_entries: &[WriteKind::Marriage],
         // The name matters because a spouse stated by a document does not prevent a marriage to that
         // same person.
@@ -117,8 +117,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: true,
-        is_mutual: true,
-        annuls_act: false,
+        audits_all_as_subjects: true,
+        may_annul_for_outsider: false,
         corrects_entries: &[WriteKind::Divorce],
         rejection_fields: &[
             F::BirthName,
@@ -138,8 +138,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
         rejection_fields: &[
             F::BirthName,
@@ -159,8 +159,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
         rejection_fields: &[
             F::PhysicalStatus,
@@ -212,8 +212,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
         rejection_fields: &[
             F::BirthDate,
@@ -242,8 +242,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: false,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[WriteKind::Birth],
         rejection_fields: &[
             F::BirthName,
@@ -265,8 +265,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: false,
         is_joint: true,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
         rejection_fields: &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations],
         warnings: &[
@@ -290,8 +290,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: false,
         is_joint: true,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
         rejection_fields: &[F::BirthName, F::BirthDate, F::Gender, F::PhysicalStatus, F::Relations],
         warnings: &[
@@ -312,8 +312,8 @@ impl EventKind {
         is_annulment: false,
         is_correctable: true,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
         rejection_fields: &[F::BirthDate, F::PhysicalStatus, F::Nationalities],
         warnings: &[
@@ -334,10 +334,10 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: true,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: true,
         corrects_entries: &[],
-        rejection_fields: FIELDS_READ_BY_RULES,
+        rejection_fields: DEFAULT_REJECTION_FIELDS,
         warnings: &[D::LaterMarriage],
     };
 
@@ -348,10 +348,10 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: true,
-        is_mutual: true,
-        annuls_act: true,
+        audits_all_as_subjects: true,
+        may_annul_for_outsider: true,
         corrects_entries: &[],
-        rejection_fields: FIELDS_READ_BY_RULES,
+        rejection_fields: DEFAULT_REJECTION_FIELDS,
         warnings: &[],
     };
 
@@ -362,10 +362,10 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: false,
-        is_mutual: true,
-        annuls_act: false,
+        audits_all_as_subjects: true,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
-        rejection_fields: FIELDS_READ_BY_RULES,
+        rejection_fields: DEFAULT_REJECTION_FIELDS,
         warnings: &[D::LaterChanges, D::LaterDeath],
     };
 
@@ -376,10 +376,10 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[WriteKind::Birth],
-        rejection_fields: FIELDS_READ_BY_RULES,
+        rejection_fields: DEFAULT_REJECTION_FIELDS,
         warnings: &[],
     };
 
@@ -391,8 +391,8 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[
             WriteKind::Birth,
             WriteKind::Death,
@@ -402,7 +402,7 @@ impl EventKind {
             WriteKind::Recognition,
             WriteKind::Correction,
         ],
-        rejection_fields: FIELDS_READ_BY_RULES,
+        rejection_fields: DEFAULT_REJECTION_FIELDS,
         warnings: &[D::NumberUsed],
     };
 
@@ -414,8 +414,8 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: false,
-        is_mutual: false,
-        annuls_act: false,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: false,
         corrects_entries: &[],
         rejection_fields: PERSONAL_ID_FIELDS,
         warnings: &[],
@@ -429,10 +429,10 @@ impl EventKind {
         is_annulment: true,
         is_correctable: false,
         is_joint: true,
-        is_mutual: false,
-        annuls_act: true,
+        audits_all_as_subjects: false,
+        may_annul_for_outsider: true,
         corrects_entries: &[],
-        rejection_fields: FIELDS_READ_BY_RULES,
+        rejection_fields: DEFAULT_REJECTION_FIELDS,
         warnings: &[],
     };
 

@@ -127,7 +127,7 @@ impl Scope {
     /// Tells whether a person lives in the feed's provinces; `None` if it covers the whole country.
     #[doc(hidden)]
     pub fn place(&self) -> Option<impl Fn(&Person) -> bool> {
-        self.permissions.is_of_provinces().then_some(|person: &Person| self.permissions.covers(person))
+        self.permissions.is_limited_to_units().then_some(|person: &Person| self.permissions.covers(person))
     }
 
     fn has(&self, person: &Person) -> bool {
@@ -140,7 +140,7 @@ impl Scope {
 
     /// Whether a protection affects a consumer's copy of these fields, or whether it has the person at all.
     pub(super) fn is_outdated_by(&self, resend: Resend, fields: &[PersonField]) -> bool {
-        let held = if self.permissions.is_of_provinces() {
+        let held = if self.permissions.is_limited_to_units() {
             self.looks_at()
         } else {
             fields.iter().copied().collect()
@@ -260,7 +260,7 @@ impl Scope {
 
     /// Whether the person's current record is in one of the permitted provinces, and can have a consent if the feed needs one.
     fn is_currently_covered<S: Sight>(&self, uid: u64, sight: &S) -> Result<bool, S::Error> {
-        if !self.permissions.is_of_provinces() && !self.is_by_consent() {
+        if !self.permissions.is_limited_to_units() && !self.is_by_consent() {
             return Ok(true);
         }
         let now = sight.person(uid)?.and_then(|row| row.person);

@@ -109,7 +109,7 @@ impl Scope {
             // An item without news would tell that the past was sealed. It is needed only if the seal may have hidden some.
             if before.is_none()
                 && self.fields.is_empty()
-                && !self.permissions.is_of_provinces()
+                && !self.permissions.is_limited_to_units()
                 && sight.has_kept_standing(subscription.records[0], subscription.since_revision, revision)?
             {
                 continue;
@@ -194,7 +194,7 @@ impl Scope {
         version: &Person,
         sight: &S,
     ) -> Result<bool, S::Error> {
-        if !self.permissions.is_of_provinces() {
+        if !self.permissions.is_limited_to_units() {
             return Ok(true);
         }
         let now = sight.survivor_at(subscription.records[0], u64::MAX)?.and_then(|row| row.person);

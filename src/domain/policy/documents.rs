@@ -171,8 +171,8 @@ impl Permissions {
             return Ok(());
         }
         let name = name(CredentialType::try_from(kind).unwrap_or_default());
-        let unless = self.unless(|permits| kinds(&permits.documents).contains_number(kind));
-        let detail = api::DeniedCredentialType { credential_type: name, cause: unless };
+        let cause = self.denial_cause(|permits| kinds(&permits.documents).contains_number(kind));
+        let detail = api::DeniedCredentialType { credential_type: name, cause };
         Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
     }
 }

@@ -59,7 +59,7 @@ pub fn explain(
         );
         explanation.add_step("require_approval", true, &because);
     }
-    if permissions.is_of_provinces() {
+    if permissions.is_limited_to_units() {
         explanation.add_step("provinces", true, "people who live elsewhere are not found");
     }
     explanation.into_response()

@@ -8,7 +8,7 @@
 //! 3. If the legal basis is a person's consent, that consent must be valid.
 //!
 //! The call is then checked against the `Permissions`, and is rejected if a check fails. For example, `may_read` checks the fields
-//! to read, `covers` checks that the person lives in a permitted province or commune, and `of_person` checks that the person is the one who
+//! to read, `covers` checks that the person lives in a permitted province or commune, and `check_consent_subject` checks that the person is the one who
 //! consented.
 //!
 //! For a read, the serving node takes the permissions and the data from the same version of its database. For a write, the

@@ -32,8 +32,8 @@ pub(crate) fn moves_in(write: &Write, permissions: &Permissions) -> bool {
     matches!(event_of(write), Some(Life::Move(change)) if change.to.as_ref().is_some_and(|to| permissions.covers_address(to)))
 }
 
-pub(crate) fn annuls_act(write: &Write) -> bool {
-    EventKind::of_write(write).is_some_and(|kind| kind.annuls_act)
+pub(crate) fn may_annul_for_outsider(write: &Write) -> bool {
+    EventKind::of_write(write).is_some_and(|kind| kind.may_annul_for_outsider)
 }
 
 /// Whether a write is one act of several people, in which only one needs to be a resident.

@@ -110,7 +110,7 @@ impl Permissions {
 
     /// Returns the end of a rejection message, which explains why an action is denied. `does` reports whether a policy
     /// permits the action.
-    pub(super) fn unless(&self, does: impl Fn(&Grants) -> bool) -> Text {
+    pub(super) fn denial_cause(&self, does: impl Fn(&Grants) -> bool) -> Text {
         let uncovered = self.uncovered.iter().filter(|(_, policy)| does(&policy.permits));
         let uncovered = uncovered.map(|(part, _)| *part);
         match uncovered.max() {
@@ -199,8 +199,8 @@ impl Permissions {
         let Some(refused) = asked.iter().copied().find(|one| !does(&self.permits, *one)) else {
             return Ok(());
         };
-        let unless = self.unless(|permits| does(permits, refused));
-        let detail = denied(name(refused), unless);
+        let cause = self.denial_cause(|permits| does(permits, refused));
+        let detail = denied(name(refused), cause);
         Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
     }
 
@@ -219,8 +219,8 @@ impl Permissions {
         match all.find(|field| !self.permits.read.has(*field)) {
             None => Ok(()),
             Some(field) => {
-                let unless = self.unless(|permits| permits.read.has(field));
-                let detail = api::DeniedWholeRecord { field: name(field), cause: unless };
+                let cause = self.denial_cause(|permits| permits.read.has(field));
+                let detail = api::DeniedWholeRecord { field: name(field), cause };
                 Err(reject(ErrorReason::AttributeNotPermitted, "", detail))
             }
         }
@@ -283,8 +283,8 @@ impl Permissions {
         if first.on.is_some() {
             self.may(Operation::History, at)?;
         }
-        let unless = self.unless(|permits| permits.weakest(first.attribute()).is_some());
-        let detail = api::DeniedVerifyAll { cause: unless };
+        let cause = self.denial_cause(|permits| permits.weakest(first.attribute()).is_some());
+        let detail = api::DeniedVerifyAll { cause };
         Err(reject(ErrorReason::AttributeNotPermitted, at, detail))
     }
 
@@ -310,8 +310,8 @@ impl Permissions {
         if self.does(operation) {
             return Ok(());
         }
-        let unless = self.unless(|permits| permits.operations.has(operation));
-        let detail = api::DeniedOperation { operation: name(operation), cause: unless };
+        let cause = self.denial_cause(|permits| permits.operations.has(operation));
+        let detail = api::DeniedOperation { operation: name(operation), cause };
         Err(reject(ErrorReason::OperationNotPermitted, at, detail))
     }
 
@@ -323,7 +323,7 @@ impl Permissions {
         }
         let permitted = |province: Address| {
             let own = self.units.iter().filter(|own| province_code(own) == province.unit_code).cloned();
-            if self.is_of_provinces() { own.collect() } else { vec![province] }
+            if self.is_limited_to_units() { own.collect() } else { vec![province] }
         };
         let units: Arc<[Address]> = codes.iter().map(|code| unit(code)).flat_map(permitted).collect();
         (!units.is_empty()).then_some(Self { units, ..self })
@@ -335,7 +335,7 @@ impl Permissions {
         Self { today: PartialDate::default(), ..self }
     }
 
-    /// The codes of the provinces to which the permissions are limited. It omits communes, so only [`Self::is_of_provinces`] tells
+    /// The codes of the provinces to which the permissions are limited. It omits communes, so only [`Self::is_limited_to_units`] tells
     /// whether there is a limit.
     pub fn provinces(&self) -> impl Iterator<Item = &str> {
         self.units().filter(|code| units::commune(code).is_none())
@@ -347,24 +347,24 @@ impl Permissions {
     }
 
     /// Whether one of the permitted units is a commune.
-    pub(crate) fn is_of_communes(&self) -> bool {
+    pub(crate) fn has_commune_limit(&self) -> bool {
         self.units.iter().any(is_commune)
     }
 
     /// Whether the permissions extend to a whole commune.
     pub fn covers_commune(&self, commune: &Unit) -> bool {
-        !self.is_of_provinces()
+        !self.is_limited_to_units()
             || self.units().any(|code| code == commune.code || code == commune.province_code)
     }
 
     /// Whether the permissions are limited to certain provinces or communes.
-    pub fn is_of_provinces(&self) -> bool {
+    pub fn is_limited_to_units(&self) -> bool {
         !self.units.is_empty()
     }
 
     /// Adds the fields that are needed to decide whether the record may be shown.
     pub fn looks_at(&self, fields: Fields) -> Fields {
-        if !self.is_of_provinces() {
+        if !self.is_limited_to_units() {
             return fields;
         }
         use PersonField::{CurrentResidence, PermanentResidence, TemporaryResidences};
@@ -384,7 +384,7 @@ impl Permissions {
         };
         let gives_access =
             |stay| self.units.iter().any(|own| may_contain(own, stay) && !is_unconfirmed(own, stay));
-        !self.is_of_provinces()
+        !self.is_limited_to_units()
             || person.permanent_residence.as_ref().is_some_and(|home| self.covers_address(home))
             || person.current_residence.iter().chain(temporary).any(gives_access)
             || (!person.registering_unit.is_empty() && self.covers_address(&unit(&person.registering_unit)))
@@ -418,7 +418,7 @@ impl Permissions {
 
     /// Whether an address is, or may be, in a permitted unit.
     pub fn covers_address(&self, address: &Address) -> bool {
-        !self.is_of_provinces() || self.units.iter().any(|unit| may_contain(unit, address))
+        !self.is_limited_to_units() || self.units.iter().any(|unit| may_contain(unit, address))
     }
 
     /// Whether the call relies on a person's consent.
@@ -430,12 +430,22 @@ impl Permissions {
     ///
     /// # Errors
     /// `CONSENT_MISSING`.
-    pub fn of_person(&self, uid: u64, at: &str) -> Result<(), Rejection> {
+    pub fn check_consent_subject(&self, uid: u64, at: &str) -> Result<(), Rejection> {
         if self.consenting.is_none_or(|consenting| consenting == uid) {
             return Ok(());
         }
         let detail = api::CONSENT_OTHER_PERSON;
         Err(reject(ErrorReason::ConsentMissing, at, detail))
+    }
+
+    #[deprecated(note = "use `check_consent_subject`")]
+    pub fn of_person(&self, uid: u64, at: &str) -> Result<(), Rejection> {
+        self.check_consent_subject(uid, at)
+    }
+
+    #[deprecated(note = "use `is_limited_to_units`")]
+    pub fn is_of_provinces(&self) -> bool {
+        self.is_limited_to_units()
     }
 }
 

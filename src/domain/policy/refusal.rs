@@ -50,7 +50,7 @@ use dancu_proto::registry::{
 use prost::Message;
 
 use super::Permissions;
-use super::outsiders::{annuls_act, backdated_move, identifies, moves_in, parties};
+use super::outsiders::{backdated_move, identifies, may_annul_for_outsider, moves_in, parties};
 use super::rejection_fields::rejection_fields;
 use super::writes::added;
 use crate::credential::is_certificate;
@@ -269,8 +269,8 @@ fn explain<D: Directory>(
         }
     }
     for (field, key) in named(write) {
-        let is_own_act =
-            annuls_act(write) && why.is_some_and(|why| why.reason() != ErrorReason::PersonNotFound);
+        let is_own_act = may_annul_for_outsider(write)
+            && why.is_some_and(|why| why.reason() != ErrorReason::PersonNotFound);
         match directory.find(
             &key,
             &field,
@@ -369,12 +369,12 @@ fn outsiders<D: Directory>(
     write: &Write,
 ) -> Result<Vec<(u64, bool)>, D::Error> {
     let mut found = Vec::new();
-    if !permissions.is_of_provinces() {
+    if !permissions.is_limited_to_units() {
         return Ok(found);
     }
     for (field, key) in named(write) {
         let is_identified = identifies(write, &key);
-        if (is_identified || moves_in(write, permissions) || annuls_act(write))
+        if (is_identified || moves_in(write, permissions) || may_annul_for_outsider(write))
             && directory.find(&key, &field, false)?.is_err()
         {
             found.extend(directory.find(&key, &field, true)?.map(|(uid, _)| (uid, is_identified)));

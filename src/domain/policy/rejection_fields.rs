@@ -12,8 +12,9 @@ use crate::credential::carries_personal_id;
 use crate::event_kind::EventKind;
 use crate::fields;
 
-/// The fields of a record that the registry's rules read.
-pub(crate) const FIELDS_READ_BY_RULES: &[F] = &[
+/// The fields on which the rejection of a write can depend, unless its kind lists its own. A write that dates the permanent residence
+/// also depends on that.
+pub(crate) const DEFAULT_REJECTION_FIELDS: &[F] = &[
     F::BirthName,
     F::PersonalId,
     F::CancelledPersonalIds,
@@ -33,7 +34,7 @@ pub(crate) const FIELDS_READ_BY_RULES: &[F] = &[
 
 /// The same, for a write that also dates the permanent residence.
 static FIELDS_READ_WITH_RESIDENCE: LazyLock<Vec<F>> =
-    LazyLock::new(|| [FIELDS_READ_BY_RULES, &[F::PermanentResidence]].concat());
+    LazyLock::new(|| [DEFAULT_REJECTION_FIELDS, &[F::PermanentResidence]].concat());
 
 /// The fields on which a personal id depends.
 pub(crate) const PERSONAL_ID_FIELDS: &[F] =
@@ -50,10 +51,10 @@ pub(super) fn rejection_fields(write: &Write) -> &'static [F] {
             let dates_residence = is_dated(patch.person.as_ref())
                 && written.clone().any(|field| field == Some(F::PermanentResidence));
             let is_ruled =
-                written.any(|field| field.is_none_or(|field| FIELDS_READ_BY_RULES.contains(&field)));
+                written.any(|field| field.is_none_or(|field| DEFAULT_REJECTION_FIELDS.contains(&field)));
             match (is_ruled, dates_residence) {
                 (true, true) => FIELDS_READ_WITH_RESIDENCE.as_slice(),
-                (true, false) => FIELDS_READ_BY_RULES,
+                (true, false) => DEFAULT_REJECTION_FIELDS,
                 (false, true) => &[F::BirthDate, F::PermanentResidence],
                 (false, false) => &[],
             }
@@ -87,7 +88,7 @@ pub(super) fn rejection_fields(write: &Write) -> &'static [F] {
         Some(Kind::Update(update)) if is_dated(update.person.as_ref()) => {
             FIELDS_READ_WITH_RESIDENCE.as_slice()
         }
-        Some(Kind::Update(_) | Kind::Merge(_)) => FIELDS_READ_BY_RULES,
+        Some(Kind::Update(_) | Kind::Merge(_)) => DEFAULT_REJECTION_FIELDS,
     }
 }
 

@@ -270,8 +270,8 @@ fn consent_limits_fields_person_and_time() {
     assert_eq!(refused(held.may_read(&[F::BirthDate], "")), "ATTRIBUTE_NOT_PERMITTED");
     assert_eq!((held.weakest(A::FullName), held.weakest(A::Age)), (Some(S::Folded), None));
     assert_eq!(refused(held.may(O::Patch, "")), "OPERATION_NOT_PERMITTED");
-    assert_eq!(refused(held.of_person(7, "")), "");
-    assert_eq!(refused(held.of_person(8, "")), "CONSENT_MISSING");
+    assert_eq!(refused(held.check_consent_subject(7, "")), "");
+    assert_eq!(refused(held.check_consent_subject(8, "")), "CONSENT_MISSING");
     #[rustfmt::skip]
     let cases = [
         (consent.clone(), 9), (consent.clone(), 20),

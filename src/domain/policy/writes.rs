@@ -251,7 +251,7 @@ impl Permissions {
     /// # Errors
     /// `PERSON_NOT_FOUND`, as for a person who does not exist, so that the error does not reveal them.
     pub fn may_touch(&self, person: &Person, at: &str) -> Result<(), Rejection> {
-        self.of_person(person.uid, at)?;
+        self.check_consent_subject(person.uid, at)?;
         if self.covers(person) {
             return Ok(());
         }

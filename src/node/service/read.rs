@@ -307,7 +307,7 @@ impl AuthorizedView {
     }
 
     fn check_access(&self, person: &Person, field: &str) -> Result<Result<(), Rejection>, Status> {
-        if let Err(refused) = self.permissions.of_person(person.uid, field) {
+        if let Err(refused) = self.permissions.check_consent_subject(person.uid, field) {
             return Ok(Err(refused));
         }
         if self.permissions.relies_on_consent() && self.standing(person)? == Standing::Deceased {
@@ -322,7 +322,7 @@ impl AuthorizedView {
     /// # Errors
     /// See [`AuthorizedView::failed`].
     pub fn covers(&self, person: &Person) -> Result<bool, Status> {
-        let Some(now) = self.now.as_ref().filter(|_| self.permissions.is_of_provinces()) else {
+        let Some(now) = self.now.as_ref().filter(|_| self.permissions.is_limited_to_units()) else {
             return Ok(self.permissions.covers(person));
         };
         let row = now.person(person.uid).map_err(|error| self.failed(&error))?;
@@ -332,7 +332,7 @@ impl AuthorizedView {
     /// The rejection for a person who was not found. A caller that relies on one person's consent gets the same rejection for
     /// everyone else, whether they exist or not.
     fn person_not_found(&self, field: &str) -> Rejection {
-        self.permissions.of_person(NOBODY, field).err().unwrap_or_else(|| not_found(field))
+        self.permissions.check_consent_subject(NOBODY, field).err().unwrap_or_else(|| not_found(field))
     }
 
     /// Returns the people who have this alias and whom the caller may see, ordered by uid.
@@ -534,7 +534,7 @@ impl AuthorizedView {
             }
             Resolved::NotFound => Err(self.person_not_found(field)),
             // The key is not ambiguous to this agency if only one of the matches lives in its provinces.
-            Resolved::Ambiguous if self.permissions.is_of_provinces() => {
+            Resolved::Ambiguous if self.permissions.is_limited_to_units() => {
                 let alias = match &key.key {
                     Some(Key::OldIdNumber(number)) => Alias::OldId(number.clone()),
                     Some(Key::Credential(it)) => {

@@ -40,7 +40,7 @@ pub(crate) use self::fact::annul as fact;
 pub(crate) use self::family::annul_marriage as marriage;
 pub(crate) use self::merge::{annul as merge, is_key_of_duplicate};
 pub(crate) use self::number::revive;
-use crate::level::is_annulment;
+use crate::level::is_version_1_annulment;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{AnnulledKind, Annulment, Grounds};
 use dancu_proto::store::Command;
@@ -48,11 +48,11 @@ use dancu_proto::store::Command;
 /// Returns the command as the oldest build in this cluster version would decode it. In version 0, an annulment decodes as an
 /// event without a kind. All members must produce the same reply, so newer builds must decide on the same input.
 pub(crate) fn as_decoded_by_oldest_build(command: &Command, level: u32) -> Cow<'_, Command> {
-    if level > 0 || !command.writes().iter().any(is_annulment) {
+    if level > 0 || !command.writes().iter().any(is_version_1_annulment) {
         return Cow::Borrowed(command);
     }
     let mut seen = command.clone();
-    for write in seen.writes_mut().iter_mut().filter(|write| is_annulment(write)) {
+    for write in seen.writes_mut().iter_mut().filter(|write| is_version_1_annulment(write)) {
         if let Some(Kind::Event(event)) = &mut write.write {
             event.event = None;
         }

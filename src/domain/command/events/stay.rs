@@ -50,7 +50,7 @@ pub(crate) fn needs_confirmation(
 ) -> bool {
     let is_past = |day: Option<PartialDate>| day.is_some_and(|day| surely_before(&day, today));
     let (home, mut stays) = (person.permanent_residence.as_ref(), person.temporary_residences.iter());
-    if !permissions.is_of_communes() || home.is_some_and(|home| permissions.covers_address(home)) {
+    if !permissions.has_commune_limit() || home.is_some_and(|home| permissions.covers_address(home)) {
         return false;
     }
     if permissions.covers(person) {

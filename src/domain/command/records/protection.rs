@@ -7,14 +7,14 @@ use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::links::is_link;
 use crate::command::view::{Step, Stop, View};
 use crate::date::{day_in_viet_nam, surely_before};
-use crate::protection::{ordered, put};
+use crate::protection::{put, unlifted};
 
 /// Orders, replaces or lifts a protection. A record that is out of use can be protected too, because it can still be read.
 pub(crate) fn set<V: View>(people: &mut Drafts<'_, V>, set: &SetProtection) -> Step<V> {
     let uid = people.find(set.key.as_ref(), "key", "person")?;
     let (since_revision, today) = (people.stamp.revision, day_in_viet_nam(people.stamp.counters.time_ms));
     let person = people.edit(uid);
-    let held = ordered(person, set.kind()).cloned();
+    let held = unlifted(person, set.kind()).cloned();
     let decision = set.decision.clone();
     if set.lift {
         if let Some(held) = held {
@@ -55,7 +55,7 @@ fn extend_copies<V: View>(
     let children: Vec<u64> = links.map(|link| link.person_uid).collect();
     for uid in children {
         let child = people.record(uid)?.unwrap_or_default();
-        if ordered(&child, new.kind()).is_some_and(|copy| is_same_order(copy, old)) {
+        if unlifted(&child, new.kind()).is_some_and(|copy| is_same_order(copy, old)) {
             put(people.take(uid, "key", "person")?, new.clone());
         }
     }

@@ -328,7 +328,7 @@ fn household<V: View>(people: &Drafts<'_, V>, file: &str, entering: &[&Draft]) -
 /// restores a membership.
 fn is_elsewhere<V: View>(people: &Drafts<'_, V>, file: &str) -> Step<V, bool> {
     let permissions = people.stamp.origin.permissions;
-    if !people.has_current_rules() || !permissions.is_of_provinces() || people.annuls.is_some() {
+    if !people.has_current_rules() || !permissions.is_limited_to_units() || people.annuls.is_some() {
         return Ok(false);
     }
     let members = super::household::members(people, file)?;

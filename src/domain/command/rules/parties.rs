@@ -34,7 +34,7 @@ pub(crate) fn admit<V: View>(people: &mut Drafts<'_, V>, write: &Write) -> Step<
     let permissions = people.stamp.origin.permissions;
     people.from_anywhere = outsiders::moves_in(write, permissions);
     let strangers = identify(people, write)?;
-    if people.from_anywhere && permissions.is_of_provinces() && people.has_current_rules() {
+    if people.from_anywhere && permissions.is_limited_to_units() && people.has_current_rules() {
         check_backdating(people, write)?;
     }
     Ok(strangers)
@@ -42,7 +42,7 @@ pub(crate) fn admit<V: View>(people: &mut Drafts<'_, V>, write: &Write) -> Step<
 
 fn identify<V: View>(people: &mut Drafts<'_, V>, write: &Write) -> Step<V, Strangers> {
     let (permissions, parties) = (people.stamp.origin.permissions, outsiders::parties(write));
-    let may_be_own = outsiders::annuls_act(write) && permissions.is_of_provinces();
+    let may_be_own = outsiders::may_annul_for_outsider(write) && permissions.is_limited_to_units();
     if !people.has_current_rules() || (parties.is_empty() && !may_be_own) {
         return Ok(Strangers::default());
     }
@@ -62,7 +62,7 @@ fn identify<V: View>(people: &mut Drafts<'_, V>, write: &Write) -> Step<V, Stran
         let is_welcome = people.from_anywhere || (has_resident && outsiders::identifies(write, &key));
         let unknown = match given.peek() {
             None => api::PERSON_NOT_FOUND,
-            Some(_) if is_welcome || !permissions.is_of_provinces() => api::PARTY_NOT_FOUND,
+            Some(_) if is_welcome || !permissions.is_limited_to_units() => api::PARTY_NOT_FOUND,
             Some(_) => api::PARTY_NEEDS_RESIDENT,
         };
         let Some(person) = person else {

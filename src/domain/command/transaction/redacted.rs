@@ -38,7 +38,7 @@ use crate::facts;
 use crate::facts::Visible;
 use crate::level::has_current_rules;
 use crate::policy::{Permissions, Policies, PolicyKey};
-use crate::protection::{Redaction, inherit, ordered};
+use crate::protection::{Redaction, inherit, unlifted};
 use crate::validate::{CONTACTS, LIST_ITEMS, PROVENANCES};
 
 /// The registry as one writer may see it.
@@ -60,8 +60,8 @@ impl<'a, V: View> Redacted<'a, V> {
         Self {
             stored,
             sees_through: permissions.sees_protected(),
-            fills_only: permissions.is_of_provinces(),
-            is_limited_to_units: permissions.is_of_provinces(),
+            fills_only: permissions.is_limited_to_units(),
+            is_limited_to_units: permissions.is_limited_to_units(),
             time_ms: counters.time_ms,
             has_facts: has_current_rules(counters.level),
             has_met_protection: Cell::new(false),
@@ -253,7 +253,11 @@ impl<'a, V: View> Redacted<'a, V> {
         for parent in
             [RelationKind::Mother, RelationKind::Father].map(|kind| linked(child, kind)).into_iter().flatten()
         {
-            inherit(child, ordered(&self.stored_record(parent)?, ProtectionKind::Whereabouts), &self.today());
+            inherit(
+                child,
+                unlifted(&self.stored_record(parent)?, ProtectionKind::Whereabouts),
+                &self.today(),
+            );
         }
         Ok(())
     }

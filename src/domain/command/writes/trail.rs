@@ -34,7 +34,7 @@ use crate::date::{day_in_viet_nam, surely_before};
 use crate::event_kind::EventKind;
 use crate::level::{VERSION_6, has_current_rules};
 use crate::policy::Permissions;
-use crate::protection::{Redaction, ordered};
+use crate::protection::{Redaction, unlifted};
 use crate::{access, facts};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
@@ -80,7 +80,8 @@ impl Trail {
         }
         let (kind, subject) = (kind_of(write, applied), applied.written.person_uid);
         let protection = if let Some(Kind::SetProtection(set)) = &write.write { set.kind } else { 0 };
-        let is_mutual = EventKind::of_write(write).map_or(kind == WriteKind::Merge, |event| event.is_mutual);
+        let audits_all_as_subjects =
+            EventKind::of_write(write).map_or(kind == WriteKind::Merge, |event| event.audits_all_as_subjects);
         let action = action_of(write).into();
         let unchanged = AppliedWrite { kind: kind.into(), protection, action, ..AppliedWrite::default() };
         let first = self.persons.len();
@@ -92,7 +93,7 @@ impl Trail {
                 kind: kind.into(),
                 fields: changed_fields(previous.as_deref(), row),
                 revision: revision_of(row),
-                indirect: uid != subject && !is_mutual,
+                indirect: uid != subject && !audits_all_as_subjects,
                 protection,
                 action,
             };
@@ -283,7 +284,7 @@ pub fn kind_of_write(write: &Write) -> WriteKind {
 fn shortens(set: &SetProtection, applied: &Applied) -> bool {
     applied.effects.iter().any(|effect| {
         let Effect::PutPerson { previous: Some(previous), .. } = effect else { return false };
-        let held = previous.person.as_ref().and_then(|person| ordered(person, set.kind()));
+        let held = previous.person.as_ref().and_then(|person| unlifted(person, set.kind()));
         set.until.zip(held.and_then(|held| held.until)).is_some_and(|(new, old)| surely_before(&new, &old))
     })
 }

@@ -1,7 +1,8 @@
 //! Enforces protections for reads. See [`dancu_domain::protection`].
 //!
-//! [`Records`] keeps the state private, and redacts every row that it returns. No other code in the service can reach a stored
-//! record, so a new method cannot forget a protection.
+//! [`Records`] keeps the state private, and redacts every record that it returns. No other code in the service can reach a stored
+//! record, so a new method cannot forget to redact one. Rows of the policy table, such as change requests, are returned as stored: read
+//! an entry of a register book only through [`Records::book_entry`].
 //!
 //! A current record carries its own protections, so reading it takes no other row. An earlier version takes the current record too,
 //! and the record of each relative to whom it has a relation that the current record lacks.
@@ -183,7 +184,7 @@ impl Records {
                 row.person.as_mut()?.relations.retain(|it| {
                     !hidden.links.contains(&it.person_uid) && !hidden.stated.contains(&it.personal_id)
                 });
-                hidden.redaction.over(row)
+                hidden.redaction.redact(row)
             }
             Sight::Through(people) => {
                 if *hidden != Hidden::default() {
@@ -191,7 +192,7 @@ impl Records {
                 }
                 Some(row)
             }
-            Sight::CountedRedacted => Some(hidden.redaction.over_counted(row)),
+            Sight::CountedRedacted => Some(hidden.redaction.redact_for_statistics(row)),
             Sight::CountedWhole => Some(row),
         }
     }
@@ -344,7 +345,7 @@ impl Records {
     /// The facts of a version as the caller gets them, including the opening facts. Statistics count only the stored ones.
     fn facts(&self, row: &PersonRow, hidden: &Hidden) -> Result<Vec<Fact>, ReadError> {
         if self.redacts_counts() {
-            return Ok(hidden.redaction.over_counted(row.clone()).facts);
+            return Ok(hidden.redaction.redact_for_statistics(row.clone()).facts);
         }
         let all = facts::of_row(row);
         let is_hidden_link = |uid| hidden.links.contains(&uid);

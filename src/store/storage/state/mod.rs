@@ -8,8 +8,8 @@
 //! incoming/<id>/     a snapshot being received from another node
 //! ```
 //!
-//! A *uid* is the internal id of a person's record. The `alias` table maps five kinds of lookup keys to uids, and each kind has
-//! its own prefix byte.
+//! A *uid* is the internal id of a person's record. The `alias` table maps lookup keys to uids, and each kind of key has its own
+//! prefix byte.
 //!
 //! ```text
 //! table            key                                     value
@@ -21,12 +21,14 @@
 //! alias            'd', document type and number, uid      whether the person still has the document
 //! alias            'h', household file number, uid         whether the person is still in the household
 //! alias            'n', name, birth date, uid              whether the person still has the name and birth date
+//! alias            'r', see `tables::RESIDENTS`            the index of each commune's residents
 //! request          agency, request id                      the reply to a write, which is returned again for a retry
 //! request_expiry   expiry time, agency, request id         empty; the keys order the stored replies by expiry time
 //! node             node id                                 the node's name when the id was assigned
-//! policy           see `tables::policy_key`                agencies, policies, consents, guess budgets, feeds and so on
+//! policy           see `tables::policy_key`                agencies, policies, consents, feeds, register books and so on
 //! meta             "applied"                               the last applied entry, and counters such as the revision
 //! meta             "membership"                            the last applied membership
+//! meta             others: see `tables::Table::Meta`       the write log, the audit catalog, checkpoints and receipt keys
 //! ```
 //!
 //! # Directories

@@ -9,13 +9,13 @@ use dancu_proto::registry::{
 use dancu_proto::store::{BookEntry, PersonRow};
 
 use super::notes;
-use crate::book::{ContentKey, first_uid};
+use crate::book::{BookEntryKey, first_uid};
 use crate::command::view::{RowAccess as _, View, revision_of};
 use crate::date::day_in_viet_nam;
 
 /// The entry to which a row of an index leads. If its content is not stored, it is computed from the history and the facts.
 pub fn entry<V: View>(view: &V, row: &CivilAct) -> Result<BookEntry, V::Error> {
-    if let Some(stored) = ContentKey(row).read(view)? {
+    if let Some(stored) = BookEntryKey(row).read(view)? {
         return Ok(stored);
     }
 

@@ -14,7 +14,7 @@ use dancu_proto::registry::{ActNumber, CivilAct, EndCause, Fact, FactKind, FactS
 use dancu_proto::store::{BookEntry, PersonRow};
 
 pub use self::content::entry;
-use crate::book::{self, ContentKey, EntryKey, Index};
+use crate::book::{self, BookEntryKey, BookIndexKey, Index};
 use crate::command::transaction::context::WriteContext;
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Effect, Overlay, RowAccess as _, Step, Stop, View, uid_of};
@@ -62,7 +62,7 @@ pub(crate) fn enter<V: View>(people: &mut Drafts<'_, V>) -> Step<V, Option<NewEn
     let position = format!("{:016x}{:08x}", !act.revision, !(people.stamp.position as u32));
     let indexes =
         act.person_uids.iter().map(|uid| Index::Person(*uid)).chain([Index::Office(&act.agency_id)]);
-    people.rows.extend(indexes.map(|index| EntryKey { index, position: &position }.put(act.clone())));
+    people.rows.extend(indexes.map(|index| BookIndexKey { index, position: &position }.put(act.clone())));
 
     let dated = number::own_source(people).and_then(|source| source.date);
     let today = day_in_viet_nam(act.recorded_at_ms);
@@ -107,7 +107,7 @@ fn new_act<V: View>(people: &Drafts<'_, V>) -> Option<CivilAct> {
 pub(crate) fn annul_birth<V: View>(people: &mut Drafts<'_, V>, mut act: CivilAct) {
     notes::set_annulled(&mut act, true, &people.fact_source());
     let entry = BookEntry { fact_revision: act.revision, act: Some(act.clone()) };
-    people.rows.push(ContentKey(&act).put(entry));
+    people.rows.push(BookEntryKey(&act).put(entry));
 }
 
 /// A divorce is corrected by annulling its end of the marriage, and recording another.
@@ -147,18 +147,18 @@ pub(crate) fn follow<V: View>(
     };
 
     if let Some(NewEntry { act, .. }) = new {
-        let content = ContentKey(&act).put(content::describe(&after, act.clone())?);
+        let content = BookEntryKey(&act).put(content::describe(&after, act.clone())?);
         add(&mut after, vec![content]);
     }
     for uid in concerned {
         for (position, row) in after.book_index(Index::Person(uid), "")? {
             let mut more = list_under_survivors(&after, &position, &row)?;
-            let held = match ContentKey(&row).read(&after)? {
+            let held = match BookEntryKey(&row).read(&after)? {
                 Some(held) => held,
                 None => entry(stored, &row)?,
             };
             let noted = notes::update(&after, held.clone(), source)?;
-            more.extend((noted != held).then(|| ContentKey(&row).put(noted)));
+            more.extend((noted != held).then(|| BookEntryKey(&row).put(noted)));
             add(&mut after, more);
         }
     }
@@ -189,7 +189,7 @@ fn list_under_survivors<V: View>(view: &V, position: &str, row: &CivilAct) -> Re
     let mut effects = Vec::new();
     for uid in &row.person_uids {
         for survivor in content::merge_chain(view, *uid)?.into_iter().skip(1) {
-            let key = EntryKey { index: Index::Person(survivor), position };
+            let key = BookIndexKey { index: Index::Person(survivor), position };
             if key.read(view)?.is_none() {
                 effects.push(key.put(row.clone()));
             }
@@ -201,8 +201,8 @@ fn list_under_survivors<V: View>(view: &V, position: &str, row: &CivilAct) -> Re
 /// The effects that store the content of an entry from cluster version 6. `position` is the one in its office's index.
 pub fn complete<V: View>(view: &V, position: &str, row: &CivilAct) -> Result<Vec<Effect>, V::Error> {
     let mut effects = list_under_survivors(view, position, row)?;
-    if ContentKey(row).read(view)?.is_none() {
-        effects.push(ContentKey(row).put(entry(view, row)?));
+    if BookEntryKey(row).read(view)?.is_none() {
+        effects.push(BookEntryKey(row).put(entry(view, row)?));
     }
     Ok(effects)
 }
@@ -211,7 +211,7 @@ pub fn complete<V: View>(view: &V, position: &str, row: &CivilAct) -> Result<Vec
 pub(crate) fn has_noted(effects: &[Effect], office: &str, revision: u64) -> bool {
     effects.iter().any(|effect| {
         let Effect::PutPolicy { row, .. } = effect else { return false };
-        let act = row.row.clone().and_then(ContentKey::from_row).and_then(|entry| entry.act);
+        let act = row.row.clone().and_then(BookEntryKey::from_row).and_then(|entry| entry.act);
         act.is_some_and(|act| {
             act.agency_id == office && act.notes.iter().any(|note| note.revision == revision)
         })

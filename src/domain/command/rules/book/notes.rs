@@ -7,7 +7,7 @@ use dancu_proto::registry::{
 use dancu_proto::store::BookEntry;
 
 use super::content::{self, is_about, merge_chain};
-use crate::book::{self, ContentKey, Index, first_uid};
+use crate::book::{self, BookEntryKey, Index, first_uid};
 use crate::command::view::{RowAccess as _, View};
 use crate::facts;
 
@@ -120,7 +120,7 @@ fn takes_precedence<V: View>(
     survivor: u64,
 ) -> Result<bool, V::Error> {
     let rank = |birth: &CivilAct| (first_uid(birth) != survivor, birth.revision, first_uid(birth));
-    let notes = ContentKey(other).read(view)?.and_then(|entry| entry.act).unwrap_or_default().notes;
+    let notes = BookEntryKey(other).read(view)?.and_then(|entry| entry.act).unwrap_or_default().notes;
     Ok(rank(other) < rank(act) && notes.iter().all(|note| note.write() != WriteKind::AnnulBirth))
 }
 

@@ -9,7 +9,7 @@ use dancu_proto::registry::{
 use dancu_proto::store::BookEntry;
 
 use super::{entries_of, entry, notes, office};
-use crate::book::{self, ContentKey, EntryKey, Index, position_of};
+use crate::book::{self, BookEntryKey, BookIndexKey, Index, position_of};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Effect, RowAccess as _, Step, Stop, View};
 use crate::date::day_in_viet_nam;
@@ -29,7 +29,7 @@ pub(super) fn assign<V: View>(people: &mut Drafts<'_, V>, act: &mut CivilAct) ->
     act.year = given.map_or(this_year, |(_, year)| year);
 
     let index = Index::Book(office(people.stamp), act.kind(), act.year);
-    let read = |position: &str| EntryKey { index, position }.read(people.view).map_err(Stop::View);
+    let read = |position: &str| BookIndexKey { index, position }.read(people.view).map_err(Stop::View);
     let is_taken = |number: u32| read(&position_of(number)).map(|row| row.is_some());
     let last = read("")?.map_or(0, |last| last.number);
     let mut next = last.saturating_add(1);
@@ -52,9 +52,9 @@ pub(super) fn assign<V: View>(people: &mut Drafts<'_, V>, act: &mut CivilAct) ->
     if act.duplicate {
         position += &format!("{:016x}{:08x}", act.revision, people.stamp.position as u32);
     }
-    people.rows.push(EntryKey { index, position: &position }.put(act.clone()));
+    people.rows.push(BookIndexKey { index, position: &position }.put(act.clone()));
     if act.number > last && (is_consecutive || is_confirmed(people) || last == 0) {
-        people.rows.push(EntryKey { index, position: "" }.put(act.clone()));
+        people.rows.push(BookIndexKey { index, position: "" }.put(act.clone()));
     }
     Ok(ActNumber { year: act.year, number: act.number, next })
 }
@@ -85,7 +85,7 @@ pub(crate) fn correct<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Renumb
         return Stop::rejected(ErrorReason::EventConflict, NEW_NUMBER, api::ENTRY_NUMBER_TAKEN);
     }
     let (moved, others): (Vec<_>, Vec<_>) =
-        rows.into_iter().partition(|(_, row)| ContentKey(row).untyped() == ContentKey(&act).untyped());
+        rows.into_iter().partition(|(_, row)| BookEntryKey(row).untyped() == BookEntryKey(&act).untyped());
     let last = others.iter().map(|(_, row)| row).rfind(|row| row.number <= continues_from);
     let leaves_gap = event.new_number > last.map_or(0, |last| last.number) + 1
         && others.iter().all(|(_, row)| row.number != event.new_number - 1);
@@ -97,9 +97,9 @@ pub(crate) fn correct<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Renumb
     for (position, row) in moved {
         let row = CivilAct { number: event.new_number, duplicate: false, ..row };
         let highest = last.filter(|last| last.number > row.number || !is_meant).unwrap_or(&row);
-        people.rows.push(EntryKey { index, position: "" }.put(highest.clone()));
-        people.rows.push(EntryKey { index, position: &position }.set(None));
-        people.rows.push(EntryKey { index, position: &position_of(row.number) }.put(row));
+        people.rows.push(BookIndexKey { index, position: "" }.put(highest.clone()));
+        people.rows.push(BookIndexKey { index, position: &position }.set(None));
+        people.rows.push(BookIndexKey { index, position: &position_of(row.number) }.put(row));
     }
     let same_number = others.into_iter().find(|(_, row)| row.number == act.number && !act.duplicate);
     if let Some((position, row)) = same_number {
@@ -110,7 +110,7 @@ pub(crate) fn correct<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Renumb
         .push(ActNote { former_number: act.number, ..notes::note(ActChange::Number, &people.fact_source()) });
     act.number = event.new_number;
     act.duplicate = false;
-    people.rows.push(ContentKey(&act).put(BookEntry { act: Some(act.clone()), fact_revision }));
+    people.rows.push(BookEntryKey(&act).put(BookEntry { act: Some(act.clone()), fact_revision }));
     people.must_change(uid);
     Ok(())
 }
@@ -152,8 +152,8 @@ fn promote<V: View>(
     let mut content = entry(view, &row)?;
     content.act.iter_mut().for_each(|act| act.duplicate = false);
     Ok([
-        ContentKey(&row).put(content),
-        EntryKey { index, position }.set(None),
-        EntryKey { index, position: &position_of(row.number) }.put(CivilAct { duplicate: false, ..row }),
+        BookEntryKey(&row).put(content),
+        BookIndexKey { index, position }.set(None),
+        BookIndexKey { index, position: &position_of(row.number) }.put(CivilAct { duplicate: false, ..row }),
     ])
 }

@@ -29,7 +29,7 @@ pub(in crate::command) fn follow<V: View>(
     write: &Write,
     applied: &mut Applied,
 ) -> Step<V> {
-    let change = move_of(write).filter(|_| stamp.origin.permissions.is_of_provinces());
+    let change = move_of(write).filter(|_| stamp.origin.permissions.is_limited_to_units());
     if !has_current_rules(stamp.counters.level)
         || (change.is_none()
             && relocated(&applied.effects).next().is_none()

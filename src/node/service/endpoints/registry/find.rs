@@ -126,7 +126,7 @@ impl Search {
         deadline: Instant,
     ) -> Result<(Vec<FoundPerson>, Option<NameCursor>), Status> {
         let folded = text::folded(&self.name);
-        let of_provinces = view.permissions().is_of_provinces();
+        let of_provinces = view.permissions().is_limited_to_units();
         let is_there = |person: &Person| self.is_in_unit(person) && view.permissions().covers(person);
         let place = (of_provinces || self.unit.is_some()).then_some::<PlaceFilter<'_>>(&is_there);
         let half_time = deadline - (deadline - Instant::now()) / 2;

@@ -3,7 +3,7 @@
 //!
 //! The leader proposes `complete_books` until a row of the `meta` table says that all entries are done.
 
-use dancu_domain::book::EntryKey;
+use dancu_domain::book::BookIndexKey;
 use dancu_domain::command::complete_entry;
 use dancu_proto::store::BookProgressRow;
 use dancu_runtime::reads;
@@ -36,7 +36,7 @@ pub(crate) fn complete(tables: &mut Tables<'_>) -> Result<bool, StorageError> {
 
     for (key, value) in rows {
         let position = String::from_utf8_lossy(key.rsplit(|byte| *byte == 0).next().unwrap_or_default());
-        let effects = complete_entry(&*tables, &position, &decode_as::<EntryKey>(&value)?)?;
+        let effects = complete_entry(&*tables, &position, &decode_as::<BookIndexKey>(&value)?)?;
         rosters::write(tables, effects);
     }
 

@@ -10,7 +10,7 @@ use std::cell::RefCell;
 use std::ops::Bound;
 use std::sync::Arc;
 
-use dancu_domain::book::{EntryKey, Index};
+use dancu_domain::book::{BookIndexKey, Index};
 use dancu_domain::command::{Alias, View};
 use dancu_domain::policy::{Policies, PolicyKey};
 use dancu_proto::registry::CivilAct;
@@ -222,7 +222,7 @@ impl View for Tables<'_> {
             let stored = self.generation.rows_from(Table::Policy, &prefix, up_to_end_of(&prefix));
             let rows = self.scan(Table::Policy, (&prefix, &prefix), stored).map(|row| {
                 let (key, value) = row?;
-                Ok((String::from_utf8_lossy(&key[start..]).into_owned(), decode_as::<EntryKey>(&value)?))
+                Ok((String::from_utf8_lossy(&key[start..]).into_owned(), decode_as::<BookIndexKey>(&value)?))
             });
             rows.collect()
         })

@@ -1,6 +1,6 @@
 //! Reads the register books: see `domain::book`.
 
-use dancu_domain::book::{EntryKey, Index};
+use dancu_domain::book::{BookIndexKey, Index};
 use dancu_domain::command;
 use dancu_proto::registry::CivilAct;
 use dancu_proto::store::BookProgressRow;
@@ -32,7 +32,7 @@ impl StateView {
             if acts.len() == limit {
                 break;
             }
-            let act = decode_as::<EntryKey>(&value)?;
+            let act = decode_as::<BookIndexKey>(&value)?;
             if act.revision <= self.revision() {
                 acts.push((String::from_utf8_lossy(&key[prefix.len()..]).into_owned(), act));
             }

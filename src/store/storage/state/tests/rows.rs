@@ -1,6 +1,6 @@
 //! Tests the typed rows of the policy table.
 
-use dancu_domain::book::{ContentKey, EntryKey, Index};
+use dancu_domain::book::{BookEntryKey, BookIndexKey, Index};
 use dancu_domain::command::View as _;
 use dancu_domain::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey};
 use dancu_domain::policy::budget::{CallsKey, GuessesKey, ShareKey};
@@ -57,8 +57,8 @@ pub(super) fn of_each_kind() -> Vec<Example> {
         example(slot(Slot::Change { sequence: 2, member: 1 }), b"wA\0c\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x01"),
         example(slot(Slot::Due { at_ms: 2, member: 1 }), b"wA\0d\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x01"),
         example(SubscribersKey(1), b"b\0\0\0\0\0\0\0\x01"),
-        example(EntryKey { index: Index::Person(1), position: "x" }, b"kp1/x"),
-        example(ContentKey(&act), b"j\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x01"),
+        example(BookIndexKey { index: Index::Person(1), position: "x" }, b"kp1/x"),
+        example(BookEntryKey(&act), b"j\0\0\0\0\0\0\0\x02\0\0\0\0\0\0\0\x01"),
     ]
 }
 
