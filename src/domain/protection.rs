@@ -2,7 +2,7 @@
 //!
 //! A protection is stored in the person's record, so a read of the current record needs no other row. The *current* record decides
 //! what is hidden of *every* version, because the address from before the protection is usually the one that must stay secret. For a
-//! merged record, the surviving record decides.
+//! merged record, the surviving record decides. A change feed also hides what was hidden [when a version was written](Redaction::when_written).
 //!
 //! A [`Redaction`] is what a record's protections hide on one day. It is applied to rows as they leave storage, before any rule looks at
 //! them. Verdicts, searches, provinces, households, warnings and rejections are computed from redacted rows, so they cannot depend on
@@ -27,7 +27,7 @@
 use dancu_proto::registry::{FactKind, PartialDate, Person, PersonField as F, Protection, ProtectionKind};
 use dancu_proto::store::PersonRow;
 
-use crate::date::surely_before;
+use crate::date::{day_in_viet_nam, surely_before};
 use crate::feed::PersonChange;
 use crate::fields::Fields;
 
@@ -97,6 +97,26 @@ impl Redaction {
         Self {
             whereabouts: in_force(ProtectionKind::Whereabouts).is_some(),
             sealed_before: in_force(ProtectionKind::Past).map(|seal| seal.since_revision),
+        }
+    }
+
+    /// The whereabouts that were hidden when a stored version was written. A change feed never delivers them, because an earlier cursor
+    /// would otherwise replay them once the protection has ended.
+    #[doc(hidden)]
+    pub fn when_written(row: &PersonRow) -> Self {
+        let Some(person) = row.person.as_ref().filter(|it| !it.protections.is_empty()) else {
+            return Self::default();
+        };
+        Self { sealed_before: None, ..Self::of(person, &day_in_viet_nam(row.written_at_ms)) }
+    }
+
+    /// What either redaction hides.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn union(self, other: Self) -> Self {
+        Self {
+            whereabouts: self.whereabouts || other.whereabouts,
+            sealed_before: self.sealed_before.max(other.sealed_before),
         }
     }
 

@@ -46,6 +46,10 @@ pub trait Subscribed {
     }
     /// The redacted version at a revision of this record, or of the one that it had been merged into; `None` if it is sealed.
     fn survivor_at(&self, uid: u64, revision: u64) -> Result<Option<PersonRow>, Self::Error>;
+    /// The same before and after the change at a revision.
+    fn survivors_around(&self, uid: u64, revision: u64) -> Result<[Option<PersonRow>; 2], Self::Error> {
+        Ok([self.survivor_at(uid, revision - 1)?, self.survivor_at(uid, revision)?])
+    }
     /// Whether a record had the same standing and was not merged from `since` to `until`, including in its sealed versions.
     fn has_kept_standing(&self, uid: u64, since: u64, until: u64) -> Result<bool, Self::Error>;
 }
@@ -104,8 +108,10 @@ impl Scope {
             if revision <= subscription.since_revision || of_revision.any(is_sent) {
                 continue;
             }
-            let Some(after) = sight.survivor_at(subscription.records[0], revision)? else { continue };
-            let before = sight.survivor_at(subscription.records[0], revision - 1)?.and_then(|row| row.person);
+            let [before, Some(after)] = sight.survivors_around(subscription.records[0], revision)? else {
+                continue;
+            };
+            let before = before.and_then(|row| row.person);
             // An item without news would tell that the past was sealed. It is needed only if the seal may have hidden some.
             if before.is_none()
                 && self.fields.is_empty()

@@ -5,6 +5,7 @@ use dancu_domain::feed::roster::{self, MemberKey, Slot, SubscribersKey};
 use dancu_domain::feed::subscriptions::Subscribed;
 use dancu_domain::fields::Fields;
 use dancu_domain::policy::PolicyKey;
+use dancu_domain::protection::Redaction;
 use dancu_proto::registry::{ConsentRecord, DisclosedSubscription};
 use dancu_proto::store::PersonRow;
 use dancu_proto::store::policy_row::Row;
@@ -31,7 +32,24 @@ impl AuthorizedView {
 
     /// One record as of a revision.
     pub fn person_as_of(&self, revision: u64, uid: u64) -> Result<Option<PersonRow>, ReadError> {
-        self.state.clone().at(AsOf::Revision(revision))?.person(uid)
+        let version = self.state.clone().at(AsOf::Revision(revision))?.person_for_feed(uid)?;
+        Ok(version.and_then(|(row, further)| redact(row, further)))
+    }
+
+    /// The version at a revision of a record, or of the one that it had been merged into, with the further redaction that a feed must
+    /// apply.
+    fn survivor(&self, mut uid: u64, revision: u64) -> Result<Option<(PersonRow, Redaction)>, ReadError> {
+        let then =
+            self.state.clone().of_fields(Fields::ALL).at(AsOf::Revision(revision.min(self.revision())))?;
+        loop {
+            // A sealed version may still lead to a survivor.
+            let version = then.person_for_feed(uid)?;
+            let person = version.as_ref().and_then(|(row, _)| row.person.as_ref());
+            match person.map_or_else(|| then.merge_target(uid), |person| Ok(Some(person.merged_into)))? {
+                Some(survivor @ 1..) => uid = survivor,
+                _ => return Ok(version),
+            }
+        }
     }
 
     pub fn has_consent_index(&self) -> Result<bool, ReadError> {
@@ -119,17 +137,19 @@ impl Subscribed for AuthorizedView {
         self.state.has_kept_standing(uid, since, until)
     }
 
-    fn survivor_at(&self, mut uid: u64, revision: u64) -> Result<Option<PersonRow>, ReadError> {
-        let then =
-            self.state.clone().of_fields(Fields::ALL).at(AsOf::Revision(revision.min(self.revision())))?;
-        loop {
-            // A sealed version may still lead to a survivor.
-            let row = then.person(uid)?;
-            let person = row.as_ref().and_then(|row| row.person.as_ref());
-            match person.map_or_else(|| then.merge_target(uid), |person| Ok(Some(person.merged_into)))? {
-                Some(survivor @ 1..) => uid = survivor,
-                _ => return Ok(row),
-            }
-        }
+    fn survivor_at(&self, uid: u64, revision: u64) -> Result<Option<PersonRow>, ReadError> {
+        Ok(self.survivor(uid, revision)?.and_then(|(row, further)| redact(row, further)))
     }
+
+    /// Both versions are redacted alike, or the beginning and the end of a protection would look like moves.
+    fn survivors_around(&self, uid: u64, revision: u64) -> Result<[Option<PersonRow>; 2], ReadError> {
+        let Some((after, further)) = self.survivor(uid, revision)? else { return Ok([None, None]) };
+        let before = self.survivor(uid, revision - 1)?.and_then(|(row, _)| redact(row, further));
+        Ok([before, redact(after, further)])
+    }
+}
+
+/// Applies a further redaction. Without one, the row keeps the protections that the caller may see.
+fn redact(row: PersonRow, further: Redaction) -> Option<PersonRow> {
+    if further.is_active() { further.redact(row) } else { Some(row) }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use dancu_domain::feed::PersonChange;
 use dancu_domain::feed::roster::Slot;
 use dancu_domain::fields::Fields;
-use dancu_domain::protection::Resend;
+use dancu_domain::protection::{Redaction, Resend};
 use dancu_domain::rows::{PolicyKey, RowKey};
 use dancu_proto::registry::{ConsentRecord, Person, PersonField};
 use dancu_proto::store::PersonRow;
@@ -33,6 +33,22 @@ impl Changes {
 }
 
 impl Records {
+    /// What a feed hides of a stored version, besides what is hidden today.
+    fn hidden_when_written(&self, row: &PersonRow) -> Redaction {
+        if matches!(self.sight, Sight::Redacted) {
+            Redaction::when_written(row)
+        } else {
+            Redaction::default()
+        }
+    }
+
+    /// Like [`Records::person`], with the further redaction that a feed must apply.
+    pub fn person_for_feed(&self, uid: u64) -> Result<Option<(PersonRow, Redaction)>, ReadError> {
+        let Some(row) = self.state.person(uid)? else { return Ok(None) };
+        let further = self.hidden_when_written(&row);
+        Ok(self.shown(row)?.map(|row| (row, further)))
+    }
+
     /// May omit people who do not live in `place`, now and at this revision.
     pub fn people_in(
         &self,
@@ -49,13 +65,14 @@ impl Records {
         let mut people = Vec::with_capacity(rows.len());
         for row in rows {
             let Some(current) = &row.person else { continue };
-            let (hidden, row) = if current.record_revision <= self.revision() {
+            let (mut hidden, row) = if current.record_revision <= self.revision() {
                 (self.hidden(current, current)?, row)
             } else {
                 // Without a version, this person was added after the revision, and so were all that follow.
                 let Some(earlier) = self.state.person(current.uid)? else { return Ok((people, None)) };
                 (self.hidden(earlier.person.as_ref().unwrap_or(current), current)?, earlier)
             };
+            hidden.redaction = hidden.redaction.union(self.hidden_when_written(&row));
             people.extend(self.without(&hidden, row));
         }
         Ok((people, next))
@@ -99,7 +116,10 @@ impl Records {
                 Some(current) => Cow::Borrowed(*current),
                 None => Cow::Owned(self.current_record(after.uid)?),
             };
-            let hidden = [self.hidden(before, &current)?, self.hidden(after, &current)?];
+            let mut hidden = [self.hidden(before, &current)?, self.hidden(after, &current)?];
+            for side in &mut hidden {
+                side.redaction = side.redaction.union(self.hidden_when_written(&change.after));
+            }
             if !after.protections.is_empty() || hidden.iter().any(|it| *it != Hidden::default()) {
                 affected.insert(position, hidden);
             }

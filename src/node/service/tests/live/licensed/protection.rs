@@ -20,7 +20,7 @@ pub(super) fn order(uid: u64, kind: ProtectionKind) -> Kind {
     Kind::SetProtection(SetProtection { key: by_uid(uid), kind: kind.into(), decision, until, lift: false })
 }
 
-fn lift(uid: u64) -> Kind {
+pub(super) fn lift(uid: u64) -> Kind {
     let (kind, decision) = (ProtectionKind::Whereabouts.into(), "13/QĐ".into());
     Kind::SetProtection(SetProtection { key: by_uid(uid), kind, decision, until: None, lift: true })
 }
@@ -267,6 +267,51 @@ async fn feeds_tell_consumers_to_delete_and_send_the_data_again_after_lifting() 
             };
             assert_eq!(sent, expected[step], "{name}, step {step}");
         }
+    }
+    server.shutdown().await;
+}
+
+/// Protects person 1, who then stays in a shelter in province 48, moves on to province 79, and is no longer protected.
+pub(super) async fn shelter_and_lift(server: &Server) -> u64 {
+    let moves = |province| {
+        let movers = vec![Mover { person: by_uid(1), household_role: 0 }];
+        let change =
+            Move { movers, to: address(province), kind: ResidenceKind::Permanent.into(), ..Move::default() };
+        Kind::Event(Event { event: Some(Life::Move(change)), ..Event::default() }.into())
+    };
+    commit(server, "COURT", vec![order(1, ProtectionKind::Whereabouts)]).await;
+    let (_, in_shelter) = commit(server, "COURT", vec![moves("48")]).await;
+    commit(server, "COURT", vec![moves("79")]).await;
+    commit(server, "COURT", vec![lift(1)]).await;
+    in_shelter
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn earlier_cursor_replays_no_address_from_the_time_of_a_lifted_protection() {
+    let (server, agency) = registry().await;
+    let feed = Feed {
+        name: "homes".into(),
+        agency_id: AGENCY.into(),
+        purpose: "a feed".into(),
+        fields: vec![PersonField::PermanentResidence.into()],
+        ..Feed::default()
+    };
+    ChangeFeedClient::new(server.channel.clone())
+        .put_feed(PutFeedRequest { feed: Some(feed) })
+        .await
+        .unwrap();
+    let mut earlier = None;
+    follow(&agency, "homes", &mut earlier).await;
+    let revision = shelter_and_lift(&server).await;
+
+    let in_snapshot = earlier.clone().map(|cursor| FeedCursor { revision, next_uid: 1, ..cursor });
+    for (mut cursor, expected) in [(earlier, vec![None, address("79")]), (in_snapshot, vec![None])] {
+        let home = |item: FeedItem| match item.change {
+            Some(feed_item::Change::Person(person)) => person.permanent_residence,
+            other => panic!("{other:?}"),
+        };
+        let homes: Vec<_> = follow(&agency, "homes", &mut cursor).await.into_iter().map(home).collect();
+        assert_eq!(homes, expected);
     }
     server.shutdown().await;
 }

@@ -15,7 +15,7 @@ use dancu_proto::registry::{
 };
 use dancu_store::testing::counts;
 
-use super::protection::{address, commit, order};
+use super::protection::{address, commit, order, shelter_and_lift};
 use super::questions::subscription;
 use super::*;
 use crate::raft::{ReadMode, ScanLimit};
@@ -372,5 +372,16 @@ async fn seal_is_not_announced_and_hides_no_death_and_a_new_limit_loses_no_event
     for reference in ["new", "1"] {
         assert_eq!(bank.subscribe(reference, called(1, NAME)).await, Err(ErrorReason::PersonNotFound));
     }
+    bank.server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn moves_under_a_protection_are_not_reported_once_it_is_lifted() {
+    let mut bank = Bank::new(policy(&[Attribute::PermanentResidence], &[]), 10, 1).await;
+    bank.subscribe("a", called(1, NAME)).await.unwrap();
+    bank.items().await;
+
+    shelter_and_lift(&bank.server).await;
+    assert_eq!(bank.news().await, "");
     bank.server.shutdown().await;
 }
