@@ -7,6 +7,7 @@
 //!
 //! * If a name matches both a current commune and a commune from before July 2025, the current commune is chosen. The exception
 //!   is an address that also includes the former commune's district.
+//! * A name without its kind, after other text, is ambiguous if both a commune and a former district have it.
 //! * If a commune's name is unique in its province, the address may call it either a ward or a rural commune. Rural communes are
 //!   sometimes reclassified as wards, and existing addresses keep the old kind.
 //! * If a name matches several units, the result is the larger unit that contains them all, such as their province. The ambiguous
@@ -14,8 +15,8 @@
 
 use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
 
-use super::Unit;
 use super::names::{KINDS, all_named, begins, called, contains, is_called, kind_of, nearest, only, province};
+use super::{Unit, convert};
 use crate::text;
 
 /// The maximum number of words in a province's name.
@@ -92,13 +93,29 @@ pub fn addressed(text: &str, edition: UnitEdition) -> Result<Named, Vec<&'static
         None => (text.to_owned(), None),
     };
     let name = name.rsplit(',').next().unwrap_or_default().trim();
-    let editions = [V34, V63].into_iter().filter(|known| edition == Unspecified || edition == *known);
-    let mut several = editions.map(|edition| {
+    Err(candidates(name, province, edition))
+}
+
+/// The units that an ambiguous name may mean; empty if the name is unknown.
+fn candidates(name: &str, province: Option<&Unit>, edition: UnitEdition) -> Vec<&'static Unit> {
+    let [mut current, former] = [V34, V63].map(|edition| {
         let mut units = all_named(name, edition);
         units.retain(|unit| province.is_none_or(|province| contains(province, unit)));
         units
     });
-    Err(several.find(|units| units.len() > 1).unwrap_or_default())
+
+    let districts = former.iter().copied().filter(|unit| unit.code.len() == 3);
+    match edition {
+        V63 => current.clear(),
+        _ if current.is_empty() => {}
+        V34 => current.extend(districts.flat_map(|district| convert(district, V34))),
+        Unspecified => current.extend(districts),
+    }
+    current.sort_by_key(|unit| (unit.edition != V34, unit.code));
+    current.dedup();
+
+    let former = if edition == V34 { Vec::new() } else { former };
+    [current, former].into_iter().find(|units| units.len() > 1).unwrap_or_default()
 }
 
 /// The communes that an address may mean if it misspells the name of its commune. If the address has a province, they are in that
@@ -170,6 +187,7 @@ fn parts(text: &str, way: SplitAt) -> Vec<(usize, &str)> {
         } else if c == ' '
             && way >= SplitAt::Hyphens
             && let Some(dash) = dash()
+            && !is_province_at(&text[begin..])
         {
             add(begin, at);
             (begin, at) = (at + dash.len(), at + dash.len());
@@ -190,6 +208,11 @@ fn parts(text: &str, way: SplitAt) -> Vec<(usize, &str)> {
         split_off_province(&mut parts);
     }
     parts
+}
+
+/// Whether a text has only a province before its first comma. The name "Bà Rịa - Vũng Tàu" has a hyphen.
+fn is_province_at(text: &str) -> bool {
+    text.split([',', ';', '\n']).next().is_some_and(|part| province(part.trim(), Unspecified).is_some())
 }
 
 /// Splits the last part before a trailing province name.
@@ -262,15 +285,24 @@ impl SearchScope<'_> {
         {
             return Some((commune, 2));
         }
-        let commune = || self.commune(last).map(|unit| (unit, 1));
-        match district {
-            Some(district) if has_kind(last) => Some((district, 1)),
+        let commune = match district {
+            Some(district) if has_kind(last) => return Some((district, 1)),
             // Ambiguous: a current commune may have the name of its former district.
-            Some(_) if self.written == Written::Once => None,
-            Some(district) => commune().or(Some((district, 1))),
-            None if is_unit(last, above) => commune(),
-            None => None,
+            Some(_) if self.written == Written::Once => return None,
+            None if !is_unit(last, above) => return None,
+            _ => self.commune(last),
+        };
+        // A card says "commune, district, province", and its commune may have been abolished.
+        if !above.is_empty() && commune.is_some_and(|commune| self.may_mean_district(last, commune)) {
+            return None;
         }
+        commune.or(district).map(|unit| (unit, 1))
+    }
+
+    /// Whether the name of a commune is also that of a former district which reaches beyond it.
+    fn may_mean_district(&self, name: &str, commune: &Unit) -> bool {
+        let districts = called(name, |unit| unit.code.len() == 3 && self.holds(unit, true));
+        districts.into_iter().any(|(district, _)| !contains(commune, district))
     }
 
     fn is_asked(&self, unit: &Unit) -> bool {
@@ -447,6 +479,23 @@ mod tests {
             before.len() > of_today.len() && before.iter().all(|unit| unit.ends_with("@63")),
             "{before:?}"
         );
+    }
+
+    #[test]
+    fn district_after_an_unknown_commune_is_never_read_as_a_commune() {
+        for district in all().iter().filter(|unit| unit.code.len() == 3) {
+            let text = format!("Khu 3, Không Có, {}, {}", kind_of(district.name).1, district.province_name);
+            for edition in [Unspecified, V34, V63] {
+                if let Ok(found) = addressed(&text, edition) {
+                    assert!(contains(found.unit, district), "{text}: {found:?}");
+                }
+            }
+        }
+
+        let candidates = addressed("Khu 3, Vân Đồn, Đoan Hùng, Phú Thọ", Unspecified).unwrap_err();
+        let names: Vec<_> = candidates.iter().map(|unit| unit.name).collect();
+        assert_eq!(names, ["Xã Đoan Hùng", "Huyện Đoan Hùng"]);
+        assert_eq!(found("Khu 3, xã Đoan Hùng, Phú Thọ", Unspecified, Written::Now).0, "07969@34");
     }
 
     #[test]
