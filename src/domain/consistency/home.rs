@@ -5,7 +5,7 @@ use dancu_proto::registry::{Address, PartialDate, UnitEdition};
 use crate::date::surely_before;
 use crate::law::MERGER;
 use crate::text;
-use crate::units::{Coverage, covers, find};
+use crate::units::{Coverage, communes_of, covers, find};
 
 /// Whether two addresses may be the same home. Their units must overlap, and one detail must begin with the words of the other,
 /// as "Số 12, Hàng Bài, tổ 3" does with "12 Hàng Bài". An address without a detail matches any address in its unit.
@@ -19,9 +19,23 @@ pub fn is_one_home(one: &Address, other: &Address) -> bool {
     !is_apart && long.starts_with(&short)
 }
 
-/// Whether two addresses certainly are the same home. Unlike in [`is_one_home`], an address without a detail matches only itself.
+/// Whether two addresses certainly are the same home. Unlike in [`is_one_home`], an address without a detail matches only itself, in
+/// either edition.
 pub fn is_same_home(one: &Address, other: &Address) -> bool {
-    one == other || (!one.detail.is_empty() && !other.detail.is_empty() && is_one_home(one, other))
+    let is_comparable = match (one.detail.is_empty(), other.detail.is_empty()) {
+        (false, false) => true,
+        (true, true) => is_recoded(one, other) || is_recoded(other, one),
+        _ => false,
+    };
+    one == other || (is_comparable && is_one_home(one, other))
+}
+
+/// Whether an address has a commune from before July 2025, and the other one a current commune that succeeds it.
+#[doc(hidden)]
+pub fn is_recoded(former: &Address, current: &Address) -> bool {
+    former.unit_edition() == UnitEdition::V63
+        && current.unit_edition() == UnitEdition::V34
+        && communes_of(former).iter().any(|commune| commune.code == current.unit_code)
 }
 
 /// Whether two addresses differ only in their spelling. Unlike in [`is_same_home`], a room is not its building.

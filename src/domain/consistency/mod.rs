@@ -39,7 +39,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use facts::{Facts, kin};
 pub(crate) use home::is_same_address;
-pub use home::{exists_today, is_one_home, is_same_home};
+pub use home::{exists_today, is_one_home, is_recoded, is_same_home};
 
 use dancu_messages::{Text, api};
 use dancu_proto::registry::{

@@ -17,8 +17,8 @@ use dancu_sha256::Sha256;
 use prost::Message as _;
 
 use super::period::{end_of, term};
-use super::{Topic, homes, last, new, project, record_at, stays, timeline, valid};
-use crate::consistency::{is_same_address, is_same_home};
+use super::{Topic, homes, is_update, last, new, project, record_at, stays, timeline, valid};
+use crate::consistency::{is_recoded, is_same_address, is_same_home};
 
 /// The number of replaced contents that a fact remembers.
 const SUPERSEDED: usize = 4;
@@ -215,7 +215,9 @@ fn home(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
     let kept = held.filter(|held| match (&facts[*held].address, address) {
         (None, None) => true,
         (Some(old), Some(new)) => {
-            is_same_address(old, new) && !(is_redated && source.write() == WriteKind::Move)
+            // The former commune stays true of its time, so the current one is a further observation.
+            let is_renamed = !is_redated && is_update(source.write()) && is_recoded(old, new);
+            is_same_address(old, new) && !is_renamed && !(is_redated && source.write() == WriteKind::Move)
         }
         _ => false,
     });

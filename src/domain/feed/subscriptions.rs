@@ -16,6 +16,7 @@ use dancu_proto::store::{PersonRow, RosterMember, SubscriptionRow};
 
 use super::roster::{self, MemberKey, SubscribersKey};
 use super::{PersonChange, Scope};
+use crate::consistency::is_one_home;
 use crate::credential::{carries_personal_id, verdict_as_presented};
 use crate::policy::{PolicyKey, check};
 use crate::protection::Resend;
@@ -234,8 +235,7 @@ impl Scope {
             && knows(PersonField::PersonalId, Attribute::PersonalId))
         .then_some(if is_revived { E::NewIdAnnulled } else { E::NewId });
         // A death ends the residence too.
-        let has_moved =
-            before.permanent_residence != after.permanent_residence && !before.is_dead() && !after.is_dead();
+        let has_moved = is_other_home(before, after, row) && !before.is_dead() && !after.is_dead();
         let residence = (has_moved && knows(PersonField::PermanentResidence, Attribute::PermanentResidence))
             .then(|| unless_annulled(E::Move, E::MoveAnnulled));
         // The survivor's cards stay valid if a merge is annulled.
@@ -277,6 +277,16 @@ impl Scope {
         };
         self.cards(after).any(is_restored).then_some(FeedEvent::CardRestored)
     }
+}
+
+/// Whether a version has another permanent residence. A new code or spelling of the same place is none, unless a move has dated it.
+fn is_other_home(before: &Person, after: &Person, row: &PersonRow) -> bool {
+    let (Some(old), Some(new)) = (&before.permanent_residence, &after.permanent_residence) else {
+        return before.permanent_residence != after.permanent_residence;
+    };
+    let is_redated = before.permanent_residence_since != after.permanent_residence_since
+        && (after.permanent_residence_since.is_some() || row.annuls.is_some());
+    old != new && (is_redated || !is_one_home(old, new))
 }
 
 /// The verdict that a card gets if it is presented while the record has this version. A death has an event of its own.

@@ -11,6 +11,7 @@
 
 use dancu_client::{Client, ClientError};
 use dancu_domain::command::{describes, may_be_one};
+use dancu_domain::consistency::{is_one_home, is_recoded};
 use dancu_domain::date;
 use dancu_domain::units::{self, ADDRESS_FIELDS, Coverage, covers};
 use dancu_proto::error::reject;
@@ -253,7 +254,19 @@ fn more_precise_address(held: &Value, stated: &Value) -> Option<Value> {
     if is_larger && covers(&new, &known) == Coverage::Covers {
         return Some(held.clone());
     }
-    if !new.detail.is_empty() || known.detail.is_empty() || covers(&known, &new) != Coverage::Covers {
+
+    // A former commune that lies wholly in the current one says more than that.
+    let is_successor = is_recoded(&known, &new);
+    if is_successor && covers(&new, &known) == Coverage::Covers && is_one_home(&known, &new) {
+        let mut both = held.clone();
+        if new.detail.len() > known.detail.len() {
+            both["detail"] = new.detail.into();
+        }
+        return Some(both);
+    }
+
+    let is_there = is_successor || covers(&known, &new) == Coverage::Covers;
+    if !new.detail.is_empty() || known.detail.is_empty() || !is_there {
         return None;
     }
     let unit = units::find(new.unit_edition(), &new.unit_code)?;
@@ -433,6 +446,25 @@ mod tests {
         assert_eq!(differences(&born("1990-05-17"), &born("1990")), []);
         assert_eq!(differences(&born("1990-05-17"), &born("1991")).len(), 1);
         assert_eq!(differences(&born("1990"), &born("1990-05-17")).len(), 1);
+    }
+
+    #[test]
+    fn current_commune_erases_nothing_of_a_former_address() {
+        for former in units::all().iter().filter(|unit| unit.code.len() == 5).step_by(50) {
+            let successors = units::convert(former, dancu_proto::registry::UnitEdition::V34);
+            let at = |unit: &units::Unit, detail: &str| {
+                let (unit_code, unit_edition) = (unit.code.into(), unit.edition.into());
+                let home = Address { unit_code, unit_edition, detail: detail.into(), ..Address::default() };
+                Person { permanent_residence: Some(home), ..Person::default() }
+            };
+            for detail in ["", "Số 9"] {
+                let found = differences(&at(former, "Số 9"), &at(successors[0], detail));
+                // Only a divided commune learns something from its successor.
+                let expected =
+                    (successors.len() > 1).then(|| json!(at(successors[0], "Số 9").permanent_residence));
+                assert_eq!(found.into_iter().next().map(|it| it.after), expected, "{former:?}");
+            }
+        }
     }
 
     #[test]

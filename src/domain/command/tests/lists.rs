@@ -211,3 +211,21 @@ fn backdated_move_of_a_stranger_needs_confirmation() {
     assert_eq!(warned.rejection().unwrap().doubts().collect::<Vec<_>>(), [Doubt::BackdatedMove]);
     applied(&send_as(&mut r, confirming(&[Doubt::BackdatedMove]), backdated));
 }
+
+#[test]
+fn address_with_its_new_code_keeps_its_date_and_its_former_commune() {
+    for detail in ["", "Số 9"] {
+        let former = dancu_testkit::fixtures::address("00064", detail);
+        let mut r = register([Person {
+            permanent_residence: Some(former.clone()),
+            ..citizen("An", Gender::Male, "1960-01-02")
+        }]);
+        let row = Person { permanent_residence: at("00070", detail), ..record(&r, 1) };
+        assert!(applied(&list(&mut r, row)).2);
+
+        assert_eq!(record(&r, 1).permanent_residence_since, Some(date("1960-01-02")), "{detail}");
+        for claim in [(Attribute::PermanentResidence, Value::Address(former)), lives_at(detail)] {
+            assert_eq!(verdict(&r, 1, claim, "2010-01-01"), Verdict::Match, "{detail}");
+        }
+    }
+}

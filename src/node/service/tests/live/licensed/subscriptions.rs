@@ -385,3 +385,23 @@ async fn moves_under_a_protection_are_not_reported_once_it_is_lifted() {
     assert_eq!(bank.news().await, "");
     bank.server.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_code_of_the_same_place_is_no_move() {
+    let mut bank = Bank::new(policy(&[Attribute::PermanentResidence], &[]), 10, 1).await;
+    bank.subscribe("a", called(1, NAME)).await.unwrap();
+    bank.items().await;
+
+    let former = Some(dancu_testkit::fixtures::address("00064", ""));
+    for (home, expected) in [(former, ""), (address("00070"), ""), (address("00004"), "a alive move")] {
+        let patch = dancu_proto::registry::PatchPerson {
+            key: by_uid(1),
+            person: Some(Person { permanent_residence: home, ..Person::default() }),
+            update_mask: Some(prost_types::FieldMask { paths: vec!["permanent_residence".into()] }),
+            expected_record_revision: 0,
+        };
+        commit(&bank.server, "G01", vec![Kind::Patch(patch.into())]).await;
+        assert_eq!(bank.news().await, expected);
+    }
+    bank.server.shutdown().await;
+}
