@@ -10,7 +10,7 @@ use crate::{PUBLIC, rust_path, snake};
 
 /// The methods that were added to a released service, by package. A server need not implement them, so that existing mocks keep
 /// compiling. That does not help with a stream of responses, whose associated type cannot have a default: put it into a new service.
-const OPTIONAL: [(&str, &str); 8] = [
+const OPTIONAL: [(&str, &str); 9] = [
     ("dancu.cluster.v1", "assign_node"),
     ("dancu.cluster.v1", "restrict"),
     ("dancu.cluster.v1", "salvage_audit_records"),
@@ -18,6 +18,7 @@ const OPTIONAL: [(&str, &str); 8] = [
     ("dancu.cluster.v1", "withdraw_receipt_keys"),
     ("dancu.peer.v1", "forward_stream"),
     ("dancu.registry.v1", "count_acts"),
+    ("dancu.registry.v1", "list_amendments"),
     ("dancu.registry.v1", "write_stream"),
 ];
 

@@ -63,6 +63,7 @@ mod load;
 mod man;
 mod node;
 mod person_argument;
+mod places;
 mod policy;
 mod receipt;
 mod recover;
@@ -90,6 +91,7 @@ use clap::builder::Resettable;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use dancu_console as console;
 use dancu_lists::{check, import};
+use dancu_ui::connect::Connect;
 use dancu_ui::language::{self, Language, tr, within};
 use dancu_ui::output::Output;
 pub use dancu_ui::{Failure, json};
@@ -214,11 +216,13 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
     let words: Vec<_> = std::env::args_os().collect();
     language::choose(&words);
     let matches = help::read(command_for(&words).version(version::text(version)), &words);
-    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
-        Ok(cli) => cli,
+    let parsed =
+        matches.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, places::connection(&matches))));
+    let (cli, connect) = match parsed {
+        Ok(parsed) => parsed,
         Err(error) => return help::print(error),
     };
-    let outcome = run(cli, version);
+    let outcome = run(cli, connect, version);
     dancu_runtime::telemetry::flush();
     match outcome {
         Ok(code) => code,
@@ -250,7 +254,7 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
     help::with_each_arg(command, &given)
 }
 
-fn run(cli: Cli, version: &'static str) -> Result<ExitCode, Failure> {
+fn run(cli: Cli, connect: Option<Connect>, version: &'static str) -> Result<ExitCode, Failure> {
     let output = Output::new(cli.json);
     // Use one thread per CPU. Neither more threads nor a dedicated Raft thread increases throughput.
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
@@ -265,6 +269,9 @@ fn run(cli: Cli, version: &'static str) -> Result<ExitCode, Failure> {
         Failure::Fault(format!("cannot start the runtime's threads: {e}; raise the process limits"))
     })?;
     let outcome = runtime.block_on(async {
+        if let Some(connect) = connect {
+            places::learn(&cli.command, &connect).await;
+        }
         match cli.command {
             Command::Node(args) => node::run(args, &output).await,
             Command::Dev(args) => dev::run(args, &output).await,

@@ -11,7 +11,7 @@ use dancu_proto::registry::{Unit, UnitEdition};
 use dancu_ui::connect::Connect;
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table};
-use dancu_ui::{Failure, json};
+use dancu_ui::{Failure, json, places};
 use serde_json::{Value, json};
 
 use crate::m;
@@ -58,17 +58,17 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     )
 }
 
-/// Lists the units whose names contain `name`. If there are none, interprets `name` as an address. Uses the built-in tables and
-/// needs no cluster.
+/// Lists the units whose names contain `name`. If there are none, interprets `name` as an address. Without a cluster, it
+/// uses the built-in tables alone.
 fn find_by_name(name: &str, edition: Option<UnitEdition>, output: &Output) -> Result<ExitCode, Failure> {
     let wanted = text::folded(name);
     let is_named = |unit: &&units::Unit| {
         edition.is_none_or(|edition| unit.edition == edition)
             && unit.names().any(|name| text::folded(name).contains(&wanted))
     };
-    let mut found: Vec<Unit> = units::all().iter().filter(is_named).map(Into::into).collect();
+    let mut found: Vec<Unit> = places::map().all().filter(is_named).map(Into::into).collect();
     if found.is_empty() {
-        let addressed = units::addressed(name, edition.unwrap_or_default());
+        let addressed = places::map().addressed(name, edition.unwrap_or_default());
         found = addressed
             .map_or_else(|several| several, |one| vec![one.unit])
             .into_iter()
@@ -81,9 +81,9 @@ fn find_by_name(name: &str, edition: Option<UnitEdition>, output: &Output) -> Re
     output.result(|| json!({ "units": found.iter().map(unit_json).collect::<Vec<_>>() }), || rows(&found))
 }
 
-/// Returns the former names of a unit, from the built-in tables.
+/// Returns the former names of a unit.
 fn former_names(unit: &Unit) -> &'static [FormerName] {
-    units::find(unit.edition(), &unit.code).map_or(&[], |unit| &unit.former_names)
+    places::map().find(unit.edition(), &unit.code).map_or(&[], |unit| &unit.former_names)
 }
 
 fn rows<'a>(units: impl IntoIterator<Item = &'a Unit>) -> String {

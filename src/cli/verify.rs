@@ -69,7 +69,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
 }
 
 async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
-    let mut claims = args.claims.list(args.require);
+    let mut claims = args.claims.list(args.require).map_err(Failure::Input)?;
     // Names and the other attributes have no periods, and only identify the person.
     claims
         .iter_mut()
@@ -249,18 +249,18 @@ struct Claims {
     marital_status: Option<MaritalStatus>,
     #[arg(long, help = tr(m::HELP_VERIFY_STATUS))]
     status: Option<PhysicalStatusKind>,
-    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_BIRTH_PLACE))]
-    birth_place: Option<Address>,
-    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_BIRTH_REGISTRATION))]
-    birth_registration: Option<Address>,
-    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_ORIGIN))]
-    origin: Option<Address>,
-    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_RESIDENCE))]
-    residence: Option<Address>,
-    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_CURRENT_RESIDENCE))]
-    current_residence: Option<Address>,
-    #[arg(long, value_name = "PLACE", value_parser = place, help = tr(m::HELP_VERIFY_TEMPORARY_RESIDENCE))]
-    temporary_residence: Option<Address>,
+    #[arg(long, value_name = "PLACE", help = tr(m::HELP_VERIFY_BIRTH_PLACE))]
+    birth_place: Option<String>,
+    #[arg(long, value_name = "PLACE", help = tr(m::HELP_VERIFY_BIRTH_REGISTRATION))]
+    birth_registration: Option<String>,
+    #[arg(long, value_name = "PLACE", help = tr(m::HELP_VERIFY_ORIGIN))]
+    origin: Option<String>,
+    #[arg(long, value_name = "PLACE", help = tr(m::HELP_VERIFY_RESIDENCE))]
+    residence: Option<String>,
+    #[arg(long, value_name = "PLACE", help = tr(m::HELP_VERIFY_CURRENT_RESIDENCE))]
+    current_residence: Option<String>,
+    #[arg(long, value_name = "PLACE", help = tr(m::HELP_VERIFY_TEMPORARY_RESIDENCE))]
+    temporary_residence: Option<String>,
     #[arg(long, value_name = "NUMBER", help = tr(m::HELP_VERIFY_RESIDENCE_FILE))]
     residence_file: Option<String>,
     #[arg(long, value_name = "ROLE", help = tr(m::HELP_VERIFY_HOUSEHOLD_ROLE))]
@@ -270,11 +270,16 @@ struct Claims {
 }
 
 impl Claims {
-    /// Converts the options to API claims, each with the required match strength.
-    fn list(self, require: Require) -> Vec<Claim> {
+    /// Converts the options to API claims, each with the required match strength. Places are parsed only now, because their names
+    /// depend on the cluster's amendments.
+    fn list(self, require: Require) -> Result<Vec<Claim>, String> {
         use Attribute as A;
         let text = |attribute, text: Option<String>| Some((attribute, Value::Text(text?)));
-        let place = |attribute, place: Option<Address>| Some((attribute, Value::Address(place?)));
+        let place = |attribute, option: &str, text: Option<String>| {
+            let parsed =
+                text.map(|text| place(&text).map_err(|why| format!("--{option}: {why}"))).transpose();
+            parsed.map(|address| Some((attribute, Value::Address(address?))))
+        };
         let on = Some(self.on.unwrap_or_else(time::today));
         let claims = [
             text(A::FullName, self.name),
@@ -293,17 +298,17 @@ impl Claims {
             self.blood_type.map(|kind| (A::BloodType, Value::BloodType(kind.into()))),
             self.marital_status.map(|status| (A::MaritalStatus, Value::MaritalStatus(status.into()))),
             self.status.map(|kind| (A::PhysicalStatus, Value::PhysicalStatus(kind.into()))),
-            place(A::BirthPlace, self.birth_place),
-            place(A::BirthRegistrationPlace, self.birth_registration),
-            place(A::PlaceOfOrigin, self.origin),
-            place(A::PermanentResidence, self.residence),
-            place(A::CurrentResidence, self.current_residence),
-            place(A::TemporaryResidence, self.temporary_residence),
+            place(A::BirthPlace, "birth-place", self.birth_place)?,
+            place(A::BirthRegistrationPlace, "birth-registration", self.birth_registration)?,
+            place(A::PlaceOfOrigin, "origin", self.origin)?,
+            place(A::PermanentResidence, "residence", self.residence)?,
+            place(A::CurrentResidence, "current-residence", self.current_residence)?,
+            place(A::TemporaryResidence, "temporary-residence", self.temporary_residence)?,
             text(A::ResidenceFileNo, self.residence_file),
             self.household_role.map(|role| (A::HouseholdRole, Value::HouseholdRole(role.into()))),
             self.eid_level.map(|level| (A::EidLevel, Value::EidLevel(level.into()))),
         ];
-        claims.into_iter().flatten().map(|(attribute, value)| require.claim(attribute, value)).collect()
+        Ok(claims.into_iter().flatten().map(|(attribute, value)| require.claim(attribute, value)).collect())
     }
 }
 
@@ -352,9 +357,9 @@ mod tests {
         require: Require,
     }
 
-    fn parsed(line: &[&str]) -> Result<Vec<Claim>, clap::Error> {
-        let line = Line::try_parse_from([&["verify"], line].concat())?;
-        Ok(line.claims.list(line.require))
+    fn parsed(line: &[&str]) -> Result<Vec<Claim>, String> {
+        let line = Line::try_parse_from([&["verify"], line].concat()).map_err(|error| error.to_string())?;
+        line.claims.list(line.require)
     }
 
     #[test]

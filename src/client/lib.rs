@@ -64,6 +64,7 @@ macro_rules! send {
 /// | `read` | agency | from the client's options | yes |
 /// | `write` | agency | the method's first argument, `context` | yes, with the same request id |
 /// | `ask` | agency | none | yes |
+/// | `probe` | agency | none | yes, unless no endpoint accepts a connection |
 /// | `audit` | auditor | from the client's options | yes |
 /// | `inspect` | operator | none | yes |
 /// | `put` | operator | none | yes, because it is idempotent |
@@ -94,6 +95,7 @@ macro_rules! function {
     (read $($rest:tt)*) => { function! { [] [context] channel Read; $($rest)* } };
     (write $($rest:tt)*) => { function! { [context] [] channel Write; $($rest)* } };
     (ask $($rest:tt)*) => { function! { [] [] channel Read; $($rest)* } };
+    (probe $($rest:tt)*) => { function! { [] [] channel Probe; $($rest)* } };
     (audit $($rest:tt)*) => { function! { [] [auditor_context] auditors Search; $($rest)* } };
     (inspect $($rest:tt)*) => { function! { [] [] operators Read; $($rest)* } };
     (put $($rest:tt)*) => { function! { [] [] operators Write; $($rest)* } };

@@ -29,7 +29,7 @@ calls! {
     ///
     /// # Errors
     /// As [`Client::list_acts`].
-    read count_acts(year: u32) -> CountActsResponse = CountActs(CountActsRequest { year });
+    read count_acts(year: u32, agency_id: String) -> CountActsResponse = CountActs(CountActsRequest { year, agency_id });
 }
 
 /// An officer's current ID token, which all clones share.

@@ -28,6 +28,8 @@ const MIN_ATTEMPT_TIME: Duration = Duration::from_millis(20);
 pub(super) enum Kind {
     /// A read, which has no effect.
     Read,
+    /// A read that its caller can do without, so it does not wait for a node to start.
+    Probe,
     /// A write with a request id. A retry returns the first response again.
     Write,
     /// A search, whose duration is unknown. Each attempt gets more time than all earlier ones together.
@@ -177,11 +179,8 @@ impl Attempts {
         self.count += 1;
         self.connect_failures.record(&target.address, obstacle);
         endpoints.fail_over(target, error.reason() != ErrorReason::Unspecified);
-        if self.connect_failures.should_give_up(
-            endpoints.len(),
-            self.begun.elapsed(),
-            endpoints.was_reached(),
-        ) {
+        let waited = if self.kind == Kind::Probe { Duration::MAX } else { self.begun.elapsed() };
+        if self.connect_failures.should_give_up(endpoints.len(), waited, endpoints.was_reached()) {
             return Err(ClientError::unreachable(self.connect_failures.message(), unknown));
         }
         self.within_deadline(self.pause(endpoints.len(), &error), error, unknown)
@@ -296,7 +295,7 @@ impl Client {
                 let elapsed = self.options.deadline.saturating_sub(attempts.remaining());
                 attempts.remaining().min(self.options.attempt_timeout.saturating_add(elapsed))
             }
-            Kind::Read | Kind::Write => attempts.remaining().min(self.options.attempt_timeout),
+            Kind::Read | Kind::Probe | Kind::Write => attempts.remaining().min(self.options.attempt_timeout),
         }
     }
 }

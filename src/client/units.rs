@@ -1,7 +1,7 @@
 //! Calls that look up administrative units (provinces, districts and communes), and convert between the units before and after
 //! the 2025 merger of provinces. These calls read no person records.
 
-use dancu_proto::registry::{ConvertUnitResponse, GetUnitResponse, UnitEdition};
+use dancu_proto::registry::{ConvertUnitResponse, GetUnitResponse, ListAmendmentsResponse, UnitEdition};
 
 use super::retry::Kind;
 use super::{Client, ClientError};
@@ -31,4 +31,10 @@ calls! {
     /// As [`Client::unit`].
     ask convert_unit(code: String, edition: UnitEdition, to: UnitEdition) -> ConvertUnitResponse =
         ConvertUnit(ConvertUnitRequest { code, edition: edition.into(), to: to.into() });
+
+    /// Lists the amendments of the communes.
+    ///
+    /// # Errors
+    /// When no endpoint accepts a connection, or responds within the deadline.
+    probe list_amendments() -> ListAmendmentsResponse = ListAmendments(ListAmendmentsRequest {});
 }

@@ -2,12 +2,13 @@
 //! only what they permit. The nodes still decide every call.
 
 use dancu_domain::policy::{Permissions, Policies};
-use dancu_domain::units::{self, Unit};
+use dancu_domain::units::Unit;
 use dancu_proto::registry::{AccessPolicy, Agency, DescribeCallerResponse, LegalBasis, RequestContext};
 use dancu_proto::store::PolicyRow;
 use dancu_proto::store::policy_row::Row;
 use dancu_runtime::machine::now_ms;
 use dancu_runtime::tls::Officer;
+use dancu_ui::places;
 
 #[derive(Debug, PartialEq)]
 pub struct Office {
@@ -34,7 +35,10 @@ impl Office {
         if let Some(officer) = &self.officer {
             (context.officer_proven, context.officer_role) = (true, officer.role.to_string());
         }
-        self.policies.covering(&self.agency.agency_id, &context, now_ms()).ok()
+        self.policies
+            .covering(&self.agency.agency_id, &context, now_ms())
+            .ok()
+            .map(|it| it.on_map(places::map()))
     }
 
     /// Fills in what a context lacks, from the first policy that then covers it.
@@ -70,7 +74,7 @@ impl Office {
     /// The office's commune, if that is its whole territory.
     pub fn commune(&self) -> Option<&'static Unit> {
         let ([code], []) = (&self.agency.communes[..], &self.agency.provinces[..]) else { return None };
-        units::commune(code)
+        places::map().commune(code)
     }
 }
 

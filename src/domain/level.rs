@@ -117,7 +117,7 @@ pub const FACTS: u32 = 5;
 #[doc(hidden)]
 pub const VERSION_6: u32 = 6;
 
-/// From this cluster version on, the entries of the register books own their content.
+/// From this cluster version on, the entries of the register books own their content, and communes can be amended.
 #[doc(hidden)]
 pub const VERSION_7: u32 = 7;
 
@@ -161,7 +161,9 @@ pub fn added(level: u32) -> &'static str {
         VERSION_6 => {
             "restricted provincial nodes, sealed audit segments, subscriptions, outcomes in receipts, register books, single sign-on"
         }
-        VERSION_7 => "register books that keep their parties and corrections, annulment of births",
+        VERSION_7 => {
+            "register books that keep their parties and corrections, annulment of births, amendments of communes"
+        }
         _ => "",
     }
 }
@@ -184,10 +186,10 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::LiftGuesses(asked)) if asked.period.is_some() => VERSION_4,
         Some(Op::LiftGuesses(asked)) => of_key(asked.key.as_ref()).max(1),
         Some(Op::GrantConsent(grant)) => of_key(grant.key.as_ref()),
-        Some(Op::ApplyPolicies(asked)) if !asked.issuers.is_empty() => VERSION_6,
         Some(Op::ApplyPolicies(asked)) => {
             let agencies = asked.agencies.iter().map(of_agency);
-            asked.policies.iter().map(of_policy).chain(agencies).max().unwrap_or_default().max(1)
+            let others = [1, needed_if(!asked.issuers.is_empty(), VERSION_6), needed_if(!asked.amendments.is_empty(), VERSION_7)];
+            asked.policies.iter().map(of_policy).chain(agencies).chain(others).max().unwrap_or_default()
         }
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Agency(agency)) })) => of_agency(agency),
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Policy(policy)) })) => of_policy(policy),
@@ -290,6 +292,7 @@ fn of_agency(agency: &Agency) -> u32 {
     needed_if(!agency.gateways.is_empty(), VERSION_4)
         .max(needed_if(is_new, FACTS))
         .max(needed_if(!agency.issuer.is_empty() || !agency.officers.is_empty(), VERSION_6))
+        .max(needed_if(!agency.predecessors.is_empty(), VERSION_7))
 }
 
 fn of_operation(operation: Operation) -> u32 {

@@ -128,7 +128,10 @@ impl Reach {
     #[doc(hidden)]
     #[must_use]
     pub fn for_request(self, request: &ChangeRequest, person: &Person, permissions: &Permissions) -> Self {
-        let home = person.permanent_residence.as_ref().filter(|home| !units::communes_of(home).is_empty());
+        let home = person
+            .permanent_residence
+            .as_ref()
+            .filter(|home| !permissions.map().communes_of(home).is_empty());
         let is_guest =
             permissions.has_commune_limit() && home.is_some_and(|home| !permissions.covers_address(home));
         let is_about_stay = request.kind() == Kind::Report
@@ -247,7 +250,10 @@ pub fn shown(
 
 /// The queues in which the caller finds the requests that it reviews.
 pub fn queues_to_review(permissions: &Permissions, agency: &str) -> Vec<String> {
-    let units = permissions.units().chain((!permissions.is_limited_to_units()).then_some(NATIONAL));
+    let units = permissions
+        .recorded_units()
+        .into_iter()
+        .chain((!permissions.is_limited_to_units()).then_some(NATIONAL));
     units.map(str::to_owned).chain([queue_of_proposals(agency)]).collect()
 }
 
@@ -261,13 +267,16 @@ pub(crate) fn queue_of_proposals(agency: &str) -> String {
     format!("@{agency}")
 }
 
-/// The queues of the open requests about a person.
-pub(crate) fn queues_of(person: &Person) -> BTreeSet<&'static str> {
+/// The queues of the open requests about a person. They do not depend on amendments: a successor reads its predecessors' queues.
+pub(crate) fn queues_of(person: &Person) -> BTreeSet<&str> {
     let stays = person.temporary_residences.iter().filter_map(|stay| stay.address.as_ref());
     let mut queues = BTreeSet::from([NATIONAL]);
     for address in person.permanent_residence.iter().chain(&person.current_residence).chain(stays) {
         queues.extend(Territory::of(Some(address)).province(UnitEdition::V34).map(|unit| unit.code));
         queues.extend(units::communes_of(address).iter().map(|commune| commune.code));
+        if address.unit_edition() == UnitEdition::V34 && units::may_be_commune(&address.unit_code) {
+            queues.insert(&address.unit_code);
+        }
     }
     queues
 }

@@ -9,8 +9,8 @@ use crate::book::{BookEntryKey, BookIndexKey};
 use crate::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey};
 use crate::policy::budget::{CallsKey, GuessesKey, ShareKey};
 use crate::policy::keys::{
-    AccessPolicyKey, AgencyKey, ConsentKey, ConsentOfKey, FeedKey, IssuerKey, ProcedureKey, RecoveryKey,
-    RestrictionKey, TokenSecretKey,
+    AccessPolicyKey, AgencyKey, AmendmentKey, ConsentKey, ConsentOfKey, FeedKey, IssuerKey, ProcedureKey,
+    RecoveryKey, RestrictionKey, TokenSecretKey,
 };
 use crate::policy::officers::OfficerReadsKey;
 use crate::requests::{ChangeRequestKey, OpenRequestsKey, QueuedKey, RequestsOfKey};
@@ -134,6 +134,9 @@ pub enum PolicyKey {
     /// The content of an entry in a register book, by the revision of its write and the uid of its first person.
     #[doc(hidden)]
     BookEntry(u64, u64),
+    /// An amendment of the communes, by its ID.
+    #[doc(hidden)]
+    Amendment(String),
 }
 
 impl PolicyKey {
@@ -165,6 +168,7 @@ impl PolicyKey {
             Self::Issuer(_) => IssuerKey::holds(row),
             Self::Book(_) => BookIndexKey::holds(row),
             Self::BookEntry(..) => BookEntryKey::holds(row),
+            Self::Amendment(_) => AmendmentKey::holds(row),
         }
     }
 }

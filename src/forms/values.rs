@@ -16,6 +16,7 @@ use dancu_proto::registry::{
 };
 use dancu_ui::json;
 use dancu_ui::language::{Message, localize};
+use dancu_ui::places;
 use serde_json::{Value, json};
 
 use super::names::capitalize;
@@ -223,13 +224,14 @@ fn place(text: &str) -> Result<(String, Option<Address>), Message> {
     let commune = unit_address(text)
         .map_err(|why| if text.contains(',') { why } else { m::VALUE_INVALID_PLACE.into() })?;
     let province = units::Territory::of(Some(&commune)).province(UnitEdition::V63);
-    let province = province.filter(|unit| is_province(unit) && !units::communes_of(&commune).is_empty());
+    let province =
+        province.filter(|unit| is_province(unit) && !places::map().communes_of(&commune).is_empty());
     Ok((format!("0{}", province.ok_or(m::VALUE_INVALID_PLACE)?.code), Some(commune)))
 }
 
 /// Parses an address. Five digits are the code of a commune of today.
 fn unit_address(text: &str) -> Result<Address, Message> {
-    let commune = units::commune(text.trim()).map(|commune| format!("{}@v34", commune.code));
+    let commune = places::map().commune(text.trim()).map(|commune| format!("{}@v34", commune.code));
     address(commune.as_deref().unwrap_or(text))
 }
 
@@ -239,6 +241,7 @@ fn unit_address(text: &str) -> Result<Address, Message> {
 /// If the text names no commune, or several.
 pub fn commune(text: &str) -> Result<&'static units::Unit, Message> {
     let address = unit_address(text)?;
-    let commune = units::commune(&address.unit_code).filter(|_| address.unit_edition() == UnitEdition::V34);
+    let commune =
+        places::map().commune(&address.unit_code).filter(|_| address.unit_edition() == UnitEdition::V34);
     commune.ok_or_else(|| m::VALUE_INVALID_COMMUNE.into())
 }

@@ -87,6 +87,7 @@ pub(crate) fn row(method: M) -> (Role, AdmissionClass, Text) {
 
         M::AdminUnitsGetUnit => (Anyone, Single, m::UNITS),
         M::AdminUnitsConvertUnit => (Anyone, Single, m::UNITS),
+        M::AdminUnitsListAmendments => (Anyone, Single, m::UNITS),
 
         M::PolicyPutAgency => (Administrator, Single, m::CHANGE_POLICIES),
         M::PolicyPutProcedure => (Administrator, Single, m::CHANGE_POLICIES),

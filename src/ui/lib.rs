@@ -20,6 +20,7 @@ pub mod officer;
 pub mod options;
 pub mod outcome;
 pub mod output;
+pub mod places;
 pub mod policy;
 pub mod protection;
 pub mod readiness;

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 
 use crate::json::{Kind, Words, kind_of, named, word};
 use crate::language::{Text, is_vietnamese, localize, spaced_word, tr};
-use crate::{difference, m, time};
+use crate::{difference, m, places, time};
 
 /// Fields, other than dates, that are prefixed with their name when several values share a line.
 const LABELED_FIELDS: [&str; 7] = [
@@ -191,7 +191,7 @@ fn place(parts: &Map<String, Value>) -> String {
     let text = |field: &str| parts.get(field).and_then(Value::as_str).unwrap_or_default();
     let edition = if text("unit_edition") == "v63" { UnitEdition::V63 } else { UnitEdition::V34 };
     let code = text("unit_code");
-    let unit = units::find(edition, code).map_or_else(|| code.to_owned(), unit_name);
+    let unit = places::map().find(edition, code).map_or_else(|| code.to_owned(), unit_name);
     [text("detail"), &unit, text("country")]
         .into_iter()
         .filter(|part| !part.is_empty())
@@ -209,7 +209,7 @@ fn unit_name(unit: &Unit) -> String {
 
 /// Formats the administrative unit of an address for tables, or the country if the address is abroad.
 pub fn unit(address: &Address) -> String {
-    match units::find(address.unit_edition(), &address.unit_code) {
+    match places::map().find(address.unit_edition(), &address.unit_code) {
         Some(unit) => described(unit),
         None if address.unit_code.is_empty() => address.country.clone(),
         None => address.unit_code.clone(),

@@ -171,7 +171,7 @@ async fn register_book_numbers_each_act_once_and_follows_what_becomes_of_it() {
         (["001190000001", "001190000002", "001190000003", "001190000004"], format!("TLKT 7/{year}"));
     for (id, document, is_noticed) in [
         (ids[0], "", false),
-        (ids[1], &own, false),
+        (ids[1], &own, true),
         (ids[2], "Giấy báo tử 90/2026", false),
         (ids[3], &own, true),
     ] {
@@ -367,4 +367,96 @@ async fn request_is_hidden_from_a_host_commune_and_a_hidden_correction_from_its_
     run(&guard, &format!("event|move|--id|@|--to|phường Bến Thành, Hồ Chí Minh|--corrects|{of_home}"));
     let state = |who| run(who, &format!("request|show|{of_home}"))["request"]["state"].clone();
     assert_eq!([&guard, &bank].map(state), ["applied", "rejected"]);
+}
+
+const MERGER: &str = r#"
+[[amendment]]
+id = "1/NQ"
+since = 2026-07-01
+communes = [{ code = "00071", name = "Phường Hồ Gươm", predecessors = ["00070", "00082"] }]
+
+[[agency]]
+id = "UBND.MOI"
+policies = ["commune", "commune-chief"]
+communes = ["00071"]
+predecessors = ["UBND.00070"]
+"#;
+
+const SPLIT: &str = r#"
+[[amendment]]
+id = "2/NQ"
+since = "2026-08-01"
+communes = [
+    { code = "00072", name = "Phường Bờ Đông", predecessors = ["00071"] },
+    { code = "00074", name = "Phường Bờ Tây", predecessors = ["00071"] },
+]
+
+[[agency]]
+id = "UBND.MOI"
+policies = ["commune", "commune-chief"]
+communes = ["00072", "00074"]
+"#;
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn successor_inherits_residents_requests_and_books() {
+    let cluster = Cluster::start(1, 0).await;
+    let [registrar, bank, clerk, _] = agencies(&cluster);
+    let operator = Clerk::at_address(&cluster.fleet.client_addresses().join(","));
+    let directory = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| {
+        let path = directory.path().join(name);
+        std::fs::write(&path, text).unwrap();
+        path.to_str().unwrap().to_owned()
+    };
+    create(&registrar, "Lan", PERSON, "00070");
+    create(&registrar, "Mai", "001190000002", "00082");
+    let report =
+        bank.does(&["request", "report", PERSON, "--fields", "birth_date", "--evidence", "a passport"]);
+    let year = dancu_ui::time::today().year;
+    let marriage = ["event", "marriage", PERSON, "--unregistered", "Vũ Nam", "--on", "01/06/2026"];
+    clerk.does(&[&marriage[..], &["--document", &format!("GCNKH 1/{year}")]].concat());
+
+    operator.does(&["policy", "apply", &write("merger.toml", MERGER)]);
+    let root = cluster.certified.root().to_str().unwrap();
+    let issue = ["certs", "issue", "--folder", root, "officer", "UBND.MOI", "1", "--role", "clerk", "--json"];
+    let issued = command::json(&mut command::dancu(issue), 0);
+    let successor = Clerk::at_address(&cluster.fleet.client_addresses().join(",")).with([
+        "--tls",
+        issued["tls"].as_str().unwrap(),
+        "--purpose",
+        "civil-status",
+        "--basis",
+        "law",
+    ]);
+
+    let count = |who: &Clerk, arguments: &[&str]| who.does(arguments)["residents"].as_array().unwrap().len();
+    assert_eq!(count(&successor, &["residents", "phường Hồ Gươm, Hà Nội"]), 2);
+    successor.fails(2, &["residents", "00070"], "no longer exists");
+    assert_eq!(successor.does(&["request", "list"])["requests"][0]["id"], report["request"]["id"]);
+    let book = ["book", "marriage", "--office", COMMUNE];
+    assert_eq!(successor.does(&book)["acts"][0]["parties"][1]["name"], "Vũ Nam");
+    clerk.fails(2, &["book", "marriage", "--office", "UBND.MOI"], "predecessors");
+    let counted = command::run(successor.arguments(&["stats", "--by", "commune", "--exact", "--csv"])).1;
+    assert!(counted.lines().any(|line| line.contains("Hồ Gươm") && line.ends_with(",2")), "{counted}");
+
+    operator.does(&["policy", "apply", &write("split.toml", SPLIT)]);
+    let uncertain = ["residents", "00072", "--uncertain"];
+    assert_eq!(count(&successor, &uncertain), 2);
+    let list = format!(
+        "Số định danh;Họ và tên;Ngày sinh;Nơi thường trú\n{PERSON};Lê Lan;17/05/1990;Phường Bờ Đông, Hà Nội\n"
+    );
+    let list = write("list.csv", &list);
+    registrar.does(&["import", &list, "--check"]);
+    registrar.does(&[
+        "import",
+        &list,
+        "--mapping",
+        &format!("{list}.mapping.toml"),
+        "--existing",
+        "replace",
+        "--apply",
+    ]);
+    assert_eq!((count(&successor, &uncertain), count(&successor, &["residents", "00074"])), (1, 1));
+    registrar.does(&["verify", PERSON, "--residence", "phường Bờ Đông, Hà Nội"]);
 }

@@ -39,7 +39,7 @@
 //! 0207b869 created `sealed`, which is encrypted with [`MASTER_KEY`], and adds enough reads for a sealed segment of the audit trail.
 //! The fixture `subscriptions` instead adds two subscriptions and a consent. They last until the end of 2035. The script of release 0.6.0
 //! created `books`, which adds a register book and an issuer of ID tokens. The fixture `entries` is of cluster version 7: its
-//! entries have their parties, one is renumbered and one annulled.
+//! entries have their parties, one is renumbered and one annulled. It also has an amendment of communes.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -404,6 +404,7 @@ async fn has_saved_book_and_issuers(fixture: &Path) {
     .await;
 
     let (found, policies) = (operator.does(&["policy", "show"]), saved(fixture, "policies.json"));
+    assert_eq!(found["amendments"], policies.get("amendments").cloned().unwrap_or(serde_json::json!([])));
     for list in ["issuers", "agencies"] {
         assert!(
             policies[list].to_string().contains("sso") && includes(&found[list], &policies[list]),

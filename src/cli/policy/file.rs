@@ -8,17 +8,20 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use dancu_client::{Client, ClientError};
+use dancu_domain::level::VERSION_7;
 use dancu_domain::policy::change::{self, is_deleted};
 use dancu_domain::policy::{Policies, PolicyKey};
 use dancu_proto::registry::{AccessPolicy, ApplyPoliciesRequest, ErrorReason, ReadPoliciesResponse};
 use dancu_proto::store::PolicyRow;
 use dancu_proto::store::policy_row::Row;
+use dancu_runtime::machine::now_ms;
 use dancu_ui::Failure;
 use dancu_ui::connect::Connect;
 use dancu_ui::difference::difference;
 use dancu_ui::language::{localize, tr};
 use dancu_ui::output::{Output, table};
 use dancu_ui::policy::file::{File, agency_json, issuer_json, policy_json, procedure_json};
+use dancu_ui::policy::words;
 use serde_json::{Value, json};
 
 use crate::m;
@@ -49,7 +52,7 @@ pub struct Delete {
     check: bool,
 }
 
-/// Applies the procedures, policies and agencies in the files.
+/// Applies the procedures, policies, amendments and agencies in the files.
 ///
 /// # Errors
 /// See [`Failure`]. Nothing is changed in that case, unless the message says so.
@@ -58,6 +61,7 @@ pub async fn apply(args: Apply, output: &Output) -> Result<ExitCode, Failure> {
     for path in &args.files {
         let file = File::read(path)?;
         request.issuers.extend(file.issuers(path)?);
+        request.amendments.extend(file.amendments()?);
         let (procedures, policies, agencies) = file.parts()?;
         request.procedures.extend(procedures);
         request.policies.extend(policies);
@@ -88,13 +92,19 @@ async fn diff_and_apply(
     output: &Output,
 ) -> Result<ExitCode, Failure> {
     let current = client.read_policies().await?;
-    let rows = change::all(&policies_of(&current), &request).map_err(|why| {
+    let rows =
+        change::check_dates(&request, now_ms()).and_then(|()| change::all(&policies_of(&current), &request));
+    let rows = rows.map_err(|why| {
         Failure::Input(format!("{}. Nothing was changed ({})", localize(why.message()), why.field))
     })?;
     let changes = changes(&current, &rows);
     if !only_check {
         let expected = restrictions(&request.policies);
         let has_issuers = !request.issuers.is_empty();
+        if needs_version_7(&request) {
+            // A node of release 0.6.0 would apply the rest of the file.
+            check_version_7(client).await?;
+        }
         send(client, request).await?;
         if has_issuers && client.read_policies().await?.issuers.is_empty() {
             let why = "a node of an earlier release applied the file without its issuers and officers. Upgrade all nodes, and apply it again";
@@ -134,6 +144,7 @@ async fn send(client: &Client, request: ApplyPoliciesRequest) -> Result<(), Clie
     // Such a cluster can neither delete a policy nor store a restriction, so these requests would be applied only in part.
     let is_divisible = request.deleted_policies.is_empty()
         && request.issuers.is_empty()
+        && !needs_version_7(&request)
         && restrictions(&request.policies).is_empty();
     match outcome {
         Err(error) if is_unknown(&error) && is_divisible => {}
@@ -149,6 +160,20 @@ async fn send(client: &Client, request: ApplyPoliciesRequest) -> Result<(), Clie
         client.put_agency(agency).await?;
     }
     Ok(())
+}
+
+fn needs_version_7(request: &ApplyPoliciesRequest) -> bool {
+    !request.amendments.is_empty() || request.agencies.iter().any(|agency| !agency.predecessors.is_empty())
+}
+
+async fn check_version_7(client: &Client) -> Result<(), Failure> {
+    let nodes = client.status(true).await?.nodes;
+    if nodes.first().and_then(|node| node.levels.as_ref()).is_some_and(|it| it.level >= VERSION_7) {
+        return Ok(());
+    }
+    let why =
+        "amendments and predecessors need cluster version 7. Upgrade all nodes first. Nothing was changed";
+    Err(Failure::Input(why.to_owned()))
 }
 
 /// The restrictions that need cluster version 4, each as the name of a policy and of its setting.
@@ -185,6 +210,7 @@ fn rows_of(current: &ReadPoliciesResponse) -> impl Iterator<Item = Row> {
     procedures
         .chain(policies)
         .chain(current.issuers.iter().cloned().map(Row::Issuer))
+        .chain(current.amendments.iter().cloned().map(Row::Amendment))
         .chain(current.agencies.iter().cloned().map(Row::Agency))
 }
 
@@ -195,12 +221,18 @@ fn policies_of(current: &ReadPoliciesResponse) -> Policies {
 
 /// Returns the name of each row that differs from the existing one, with a description of the difference.
 fn changes(current: &ReadPoliciesResponse, rows: &BTreeMap<PolicyKey, Row>) -> Vec<(String, String)> {
+    let added = rows.values().filter_map(|row| if let Row::Amendment(it) = row { Some(it) } else { None });
+    let added: Vec<_> = added.filter(|it| current.amendments.iter().all(|known| known.id != it.id)).collect();
+    let amendments: Vec<_> = current.amendments.iter().chain(added).cloned().collect();
     let current: BTreeMap<String, Value> = rows_of(current).filter_map(|row| describe(&row)).collect();
     let change = |row: &Row| {
         let (what, after) = describe(row)?;
         let how = match current.get(&what) {
             _ if matches!(row, Row::Policy(policy) if is_deleted(policy)) => "deleted".to_owned(),
-            None => "new".to_owned(),
+            None => match row {
+                Row::Amendment(it) if !it.withdrawn => words::amendment(it, &amendments).join("; "),
+                _ => "new".to_owned(),
+            },
             Some(before) => Some(difference(before, &after)).filter(|how| !how.is_empty())?,
         };
         Some((what, how))
@@ -212,6 +244,9 @@ fn changes(current: &ReadPoliciesResponse, rows: &BTreeMap<PolicyKey, Row>) -> V
 fn describe(row: &Row) -> Option<(String, Value)> {
     match row {
         Row::Agency(agency) => Some((format!("agency {}", agency.agency_id), agency_json(agency))),
+        Row::Amendment(amendment) => {
+            Some((format!("amendment {}", amendment.id), dancu_ui::json::whole(amendment)))
+        }
         Row::Issuer(issuer) => Some((format!("issuer {}", issuer.name), issuer_json(issuer))),
         Row::Policy(policy) => Some((format!("policy {}", policy.name), policy_json(policy))),
         Row::Procedure(procedure) => {

@@ -126,6 +126,7 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
         Command::Delete(args) => file::delete(args, output).await,
         Command::Show { connect, agency_id } => {
             let all = connect.client()?.read_policies().await?;
+            dancu_ui::places::adopt(&all.amendments);
             match agency_id {
                 None => output.result(|| all_json(&all), || all_text(&all)),
                 Some(id) => {

@@ -23,6 +23,8 @@ pub struct Args {
     kind: Option<String>,
     #[arg(long, requires = "kind", help = tr(m::HELP_BOOK_YEAR))]
     year: Option<u32>,
+    #[arg(long, requires = "kind", value_name = "ID", help = tr(m::HELP_BOOK_OFFICE))]
+    office: Option<String>,
 }
 
 /// Prints all entries, or nothing if a page fails.
@@ -34,6 +36,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
         Some(kind) => ListActsRequest {
             kind: kind.into(),
             year: args.year.unwrap_or(time::today().year),
+            agency_id: args.office.unwrap_or_default(),
             ..Default::default()
         },
         None => ListActsRequest { since_ms: time::midnight(), ..Default::default() },

@@ -2,7 +2,6 @@
 
 use std::process::ExitCode;
 
-use dancu_domain::units::Unit;
 use dancu_proto::registry::{ListResidentsRequest, PersonField, ResidenceKind, Resident, Standing};
 use dancu_ui::connect::Connect;
 use dancu_ui::json::{self, word};
@@ -25,8 +24,10 @@ const COLUMNS: [PersonField; 4] =
 pub struct Args {
     #[command(flatten)]
     connect: Connect,
-    #[arg(value_parser = |text: &str| dancu_forms::values::commune(text).map_err(localize), help = tr(m::HELP_RESIDENTS_COMMUNE))]
-    commune: &'static Unit,
+    #[arg(help = tr(m::HELP_RESIDENTS_COMMUNE))]
+    commune: String,
+    #[arg(long, help = tr(m::HELP_RESIDENTS_UNCERTAIN))]
+    uncertain: bool,
     #[arg(long, help = tr(m::HELP_RESIDENTS_TEMPORARY))]
     temporary: bool,
     #[arg(long, value_delimiter = ',', value_parser = field, help = tr(m::HELP_RESIDENTS_FIELDS))]
@@ -40,13 +41,14 @@ pub struct Args {
 /// # Errors
 /// See [`Failure`].
 pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
+    let commune = dancu_forms::values::commune(&args.commune).map_err(|why| Failure::Input(localize(why)))?;
     let (kind, residence) = match args.temporary {
         true => (ResidenceKind::Temporary, PersonField::TemporaryResidences),
         false => (ResidenceKind::Permanent, PersonField::PermanentResidence),
     };
     let fields = if args.fields.is_empty() { [&COLUMNS[..], &[residence]].concat() } else { args.fields };
     let mut request = ListResidentsRequest {
-        commune_code: args.commune.code.to_owned(),
+        commune_code: commune.code.to_owned(),
         kind: kind.into(),
         fields: fields.iter().copied().map(i32::from).collect(),
         limit: PAGE,
@@ -55,7 +57,7 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let (client, mut all) = (args.connect.client()?, Vec::new());
     let meta = loop {
         let page = client.list_residents(request.clone()).await?;
-        all.extend(page.residents);
+        all.extend(page.residents.into_iter().filter(|it| it.uncertain || !args.uncertain));
         if page.next_after_uid == 0 {
             break page.meta;
         }
@@ -69,12 +71,11 @@ pub async fn run(args: Args, output: &Output) -> Result<ExitCode, Failure> {
             .map(|()| ExitCode::SUCCESS);
     }
     let one = |it: &Resident| json!({ "person": it.person, "standing": word(it.standing()), "uncertain": it.uncertain });
-    let as_json =
-        || json!({ "commune": args.commune.code, "residents": all.iter().map(one).collect::<Vec<_>>() });
+    let as_json = || json!({ "commune": commune.code, "residents": all.iter().map(one).collect::<Vec<_>>() });
     answer::print(output, meta, "", as_json, || {
         let total = localize(m::ResidentsTotal {
             count: grouped(all.len() as u64),
-            commune: words::described(args.commune),
+            commune: words::described(commune),
         });
         let header: Vec<&str> = header.iter().map(String::as_str).collect();
         if all.is_empty() { total } else { format!("{}\n{total}", table(&header, rows().collect())) }

@@ -48,7 +48,7 @@ pub async fn run(client: &Client, output: &Output) -> Result<ExitCode, Failure> 
         first_uids: Vec::new(),
         unchecked: BTreeSet::new(),
     };
-    let (mut records, mut namesakes) = (Records::default(), Namesakes::default());
+    let (mut records, mut namesakes) = (Records::on_map(dancu_ui::places::map()), Namesakes::default());
     scan(&mut reader, &mut records, &mut namesakes).await?;
     let duplicates = find_duplicates(&mut reader, &mut namesakes).await?;
     let mut found = Violations::new();

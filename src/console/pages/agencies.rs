@@ -402,6 +402,7 @@ mod tests {
         AgencyData {
             register: ReadPoliciesResponse {
                 issuers: Vec::new(),
+                amendments: Vec::new(),
                 agencies: sample.agencies().cloned().chain((0..others).map(hostile)).collect(),
                 policies: sample.policies().cloned().collect(),
                 procedures: sample.procedures(),

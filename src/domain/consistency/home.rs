@@ -5,37 +5,74 @@ use dancu_proto::registry::{Address, PartialDate, UnitEdition};
 use crate::date::surely_before;
 use crate::law::MERGER;
 use crate::text;
-use crate::units::{Coverage, communes_of, covers, find};
+use crate::units::{Map, Relation};
 
 /// Whether two addresses may be the same home. Their units must overlap, and one detail must begin with the words of the other,
 /// as "Số 12, Hàng Bài, tổ 3" does with "12 Hàng Bài". An address without a detail matches any address in its unit.
 pub fn is_one_home(one: &Address, other: &Address) -> bool {
-    if one == other {
-        return true;
-    }
-    let is_apart = [covers(one, other), covers(other, one)] == [Coverage::Apart; 2];
-    let [one, other] = [one, other].map(|address| words(&address.detail));
-    let (short, long) = if one.len() <= other.len() { (one, other) } else { (other, one) };
-    !is_apart && long.starts_with(&short)
+    Map::base().is_one_home(one, other)
 }
 
 /// Whether two addresses certainly are the same home. Unlike in [`is_one_home`], an address without a detail matches only itself, in
 /// either edition.
 pub fn is_same_home(one: &Address, other: &Address) -> bool {
-    let is_comparable = match (one.detail.is_empty(), other.detail.is_empty()) {
-        (false, false) => true,
-        (true, true) => is_recoded(one, other) || is_recoded(other, one),
-        _ => false,
-    };
-    one == other || (is_comparable && is_one_home(one, other))
+    Map::base().is_same_home(one, other)
 }
 
-/// Whether an address has a commune from before July 2025, and the other one a current commune that succeeds it.
-#[doc(hidden)]
-pub fn is_recoded(former: &Address, current: &Address) -> bool {
-    former.unit_edition() == UnitEdition::V63
-        && current.unit_edition() == UnitEdition::V34
-        && communes_of(former).iter().any(|commune| commune.code == current.unit_code)
+impl Map {
+    /// Like [`is_one_home`].
+    pub fn is_one_home(&self, one: &Address, other: &Address) -> bool {
+        if one == other {
+            return true;
+        }
+        let is_apart = self.compare(one, other) == Relation::Different;
+        let [one, other] = [one, other].map(|address| words(&address.detail));
+        let (short, long) = if one.len() <= other.len() { (one, other) } else { (other, one) };
+        !is_apart && long.starts_with(&short)
+    }
+
+    /// Like [`is_same_home`].
+    pub fn is_same_home(&'static self, one: &Address, other: &Address) -> bool {
+        if one == other {
+            return true;
+        }
+        // It may be a commune that an amendment has formed anywhere.
+        let is_unlisted = |it: &Address| {
+            it.unit_edition() == UnitEdition::V34 && self.find(UnitEdition::V34, &it.unit_code).is_none()
+        };
+        let is_comparable = match (one.detail.is_empty(), other.detail.is_empty()) {
+            (false, false) => {
+                self.compare(one, other) != Relation::Unknown || !(is_unlisted(one) || is_unlisted(other))
+            }
+            (true, true) => self.is_recoded(one, other) || self.is_recoded(other, one),
+            _ => false,
+        };
+        is_comparable && self.is_one_home(one, other)
+    }
+
+    /// Whether an address has a former commune, and the other one a current commune that succeeds it.
+    pub fn is_recoded(&'static self, former: &Address, current: &Address) -> bool {
+        current.unit_edition() == UnitEdition::V34
+            && (former.unit_edition() == UnitEdition::V63 || former.unit_code != current.unit_code)
+            && self.communes_of(former).iter().any(|commune| commune.code == current.unit_code)
+    }
+
+    /// Like [`exists_today`].
+    pub fn exists_today(&self, address: &Address, today: &PartialDate) -> bool {
+        let code = address.unit_code.as_str();
+        let now = self.find(UnitEdition::V34, code).filter(|unit| unit.is_current());
+        match address.unit_edition() {
+            UnitEdition::V34 => now.is_some(),
+            UnitEdition::V63 if surely_before(today, &MERGER) => true,
+            UnitEdition::V63 => {
+                let before = self.find(UnitEdition::V63, code);
+                before.is_some_and(|unit| {
+                    unit.parent_code.is_empty() || now.is_some_and(|now| now.name == unit.name)
+                })
+            }
+            UnitEdition::Unspecified => true,
+        }
+    }
 }
 
 /// Whether two addresses differ only in their spelling. Unlike in [`is_same_home`], a room is not its building.
@@ -54,19 +91,7 @@ fn words(detail: &str) -> Vec<String> {
 /// Whether an address is in a unit that exists on `today`. Also true for an address abroad, for a V63 province alone (which is
 /// too coarse to tell), and for a V63 commune that kept its code and name.
 pub fn exists_today(address: &Address, today: &PartialDate) -> bool {
-    let code = address.unit_code.as_str();
-    let now = find(UnitEdition::V34, code);
-    match address.unit_edition() {
-        UnitEdition::V34 => now.is_some(),
-        UnitEdition::V63 if surely_before(today, &MERGER) => true,
-        UnitEdition::V63 => {
-            let before = find(UnitEdition::V63, code);
-            before.is_some_and(|unit| {
-                unit.parent_code.is_empty() || now.is_some_and(|now| now.name == unit.name)
-            })
-        }
-        UnitEdition::Unspecified => true,
-    }
+    Map::base().exists_today(address, today)
 }
 
 #[cfg(test)]

@@ -39,7 +39,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use facts::{Facts, kin};
 pub(crate) use home::is_same_address;
-pub use home::{exists_today, is_one_home, is_recoded, is_same_home};
+pub use home::{exists_today, is_one_home, is_same_home};
 
 use dancu_messages::{Text, api};
 use dancu_proto::registry::{
@@ -48,6 +48,7 @@ use dancu_proto::registry::{
 
 use super::date::{days_between, surely_before, years_after};
 use super::law::TEMPORARY_YEARS;
+use super::units::Map;
 
 /// Two children of one mother who are born at most this many days apart count as twins.
 pub const TWINS: u32 = 3;
@@ -131,6 +132,8 @@ pub struct Finding {
 /// A set of records to check against the rules.
 #[derive(Clone, Default)]
 pub struct Records {
+    /// `None` for the built-in one.
+    map: Option<&'static Map>,
     people: BTreeMap<u64, Facts>,
     /// The violations that involve only one record, by uid.
     alone: BTreeMap<u64, Vec<Rule>>,
@@ -140,6 +143,16 @@ pub struct Records {
 }
 
 impl Records {
+    /// An empty set, whose addresses are on this map.
+    #[doc(hidden)]
+    pub fn on_map(map: &'static Map) -> Self {
+        Self { map: Some(map), ..Self::default() }
+    }
+
+    fn map(&self) -> &'static Map {
+        self.map.unwrap_or_else(Map::base)
+    }
+
     /// Adds a record, or replaces its earlier version. `today` determines which administrative units exist.
     pub fn put(&mut self, person: &Person, today: &PartialDate) {
         let facts = Facts::of(person);
@@ -154,7 +167,7 @@ impl Records {
                 self.households.entry(facts.household.clone()).or_default().insert(uid);
             }
         }
-        let alone = single_record_violations(person, today);
+        let alone = single_record_violations(self.map(), person, today);
         if alone.is_empty() {
             self.alone.remove(&uid);
         } else {
@@ -264,7 +277,7 @@ impl Records {
                 insert(Rule::Kin);
             }
             if let (Some(one), Some(other)) = (&member.home, &head.home)
-                && !is_one_home(one, other)
+                && !self.map().is_one_home(one, other)
             {
                 insert(Rule::Home);
             }
@@ -284,7 +297,7 @@ pub fn is_within_term(from: &PartialDate, until: Option<&PartialDate>) -> bool {
 }
 
 /// The rules that a record violates regardless of other records.
-fn single_record_violations(person: &Person, today: &PartialDate) -> Vec<Rule> {
+fn single_record_violations(map: &Map, person: &Person, today: &PartialDate) -> Vec<Rule> {
     let born = person.birth_date.unwrap_or_default();
     let stays = &person.temporary_residences;
     let is_again = |n: usize| {
@@ -304,7 +317,7 @@ fn single_record_violations(person: &Person, today: &PartialDate) -> Vec<Rule> {
         (Rule::StayTwice, (1..stays.len()).any(is_again)),
         (Rule::Buried, is_dead && !person.residence_file_no.is_empty()),
         (Rule::Stay, stays.iter().any(is_too_long)),
-        (Rule::Unit, !is_dead && homes.into_iter().any(|home| !exists_today(home, today))),
+        (Rule::Unit, !is_dead && homes.into_iter().any(|home| !map.exists_today(home, today))),
     ];
     broken.into_iter().filter(|(_, is_broken)| *is_broken).map(|(rule, _)| rule).collect()
 }

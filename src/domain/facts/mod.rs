@@ -137,11 +137,11 @@ pub fn of_row(row: &PersonRow) -> Vec<Fact> {
 
 /// The facts of a row, which has all of them, as claims are compared with them. Release 0.5.0 marked an unconfirmed stay only in the
 /// record, and kept that mark if the stay was confirmed after its end.
-pub fn for_claims(row: PersonRow, today: &PartialDate) -> Vec<Fact> {
+pub fn for_claims(map: &'static crate::units::Map, row: PersonRow, today: &PartialDate) -> Vec<Fact> {
     let (person, mut facts) = (row.person.unwrap_or_default(), row.facts);
     let is_marked = |it: &&mut Fact| {
         it.kind() == FactKind::TemporaryResidence
-            && it.address.as_ref().is_some_and(|it| is_unconfirmed(&person, it))
+            && it.address.as_ref().is_some_and(|it| is_unconfirmed(map, &person, it))
     };
     let lasts = |it: &&mut Fact| !term(it).is_some_and(|last| surely_before(&last, today));
     facts.iter_mut().filter(is_marked).filter(lasts).for_each(stays::mark_unconfirmed);

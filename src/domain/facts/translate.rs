@@ -18,7 +18,8 @@ use prost::Message as _;
 
 use super::period::{end_of, term};
 use super::{Topic, homes, is_update, last, new, project, record_at, stays, timeline, valid};
-use crate::consistency::{is_recoded, is_same_address, is_same_home};
+use crate::consistency::{is_same_address, is_same_home};
+use crate::units::Map;
 
 /// The number of replaced contents that a fact remembers.
 const SUPERSEDED: usize = 4;
@@ -216,7 +217,7 @@ fn home(facts: &mut Vec<Fact>, person: &Person, source: &FactSource) {
         (None, None) => true,
         (Some(old), Some(new)) => {
             // The former commune stays true of its time, so the current one is a further observation.
-            let is_renamed = !is_redated && is_update(source.write()) && is_recoded(old, new);
+            let is_renamed = !is_redated && is_update(source.write()) && Map::base().is_recoded(old, new);
             is_same_address(old, new) && !is_renamed && !(is_redated && source.write() == WriteKind::Move)
         }
         _ => false,

@@ -71,7 +71,13 @@ impl Scope {
 
     /// A fingerprint of the scope. A consumer whose copy was built under a different fingerprint must start over.
     pub fn digest(&self) -> u64 {
-        let mut provinces: Vec<_> = self.permissions.units().collect();
+        // An amendment can give a commune more people.
+        let added = self
+            .permissions
+            .recorded_units()
+            .into_iter()
+            .filter(|code| self.permissions.units().all(|own| own != *code));
+        let mut provinces: Vec<_> = self.permissions.units().chain(added).collect();
         provinces.sort_unstable();
         let mut digest = Sha256::new();
         for text in

@@ -16,11 +16,11 @@ use dancu_proto::store::{PersonRow, RosterMember, SubscriptionRow};
 
 use super::roster::{self, MemberKey, SubscribersKey};
 use super::{PersonChange, Scope};
-use crate::consistency::is_one_home;
 use crate::credential::{carries_personal_id, verdict_as_presented};
 use crate::policy::{PolicyKey, check};
 use crate::protection::Resend;
 use crate::rows::RowKey;
+use crate::units::Map;
 use crate::{date, validate};
 
 /// The most years that a subscription lasts.
@@ -235,7 +235,9 @@ impl Scope {
             && knows(PersonField::PersonalId, Attribute::PersonalId))
         .then_some(if is_revived { E::NewIdAnnulled } else { E::NewId });
         // A death ends the residence too.
-        let has_moved = is_other_home(before, after, row) && !before.is_dead() && !after.is_dead();
+        let has_moved = is_other_home(self.permissions.map(), before, after, row)
+            && !before.is_dead()
+            && !after.is_dead();
         let residence = (has_moved && knows(PersonField::PermanentResidence, Attribute::PermanentResidence))
             .then(|| unless_annulled(E::Move, E::MoveAnnulled));
         // The survivor's cards stay valid if a merge is annulled.
@@ -280,13 +282,13 @@ impl Scope {
 }
 
 /// Whether a version has another permanent residence. A new code or spelling of the same place is none, unless a move has dated it.
-fn is_other_home(before: &Person, after: &Person, row: &PersonRow) -> bool {
+pub(crate) fn is_other_home(map: &Map, before: &Person, after: &Person, row: &PersonRow) -> bool {
     let (Some(old), Some(new)) = (&before.permanent_residence, &after.permanent_residence) else {
         return before.permanent_residence != after.permanent_residence;
     };
     let is_redated = before.permanent_residence_since != after.permanent_residence_since
         && (after.permanent_residence_since.is_some() || row.annuls.is_some());
-    old != new && (is_redated || !is_one_home(old, new))
+    old != new && (is_redated || !map.is_one_home(old, new))
 }
 
 /// The verdict that a card gets if it is presented while the record has this version. A death has an event of its own.

@@ -66,6 +66,7 @@ use crate::credential::has_forfeited_eid;
 use crate::date;
 use crate::fields::Fields;
 use crate::level::HIGHEST;
+use crate::units::Map;
 
 pub use self::ethnicity::{ethnicity_name, ethnicity_of_1979};
 pub use self::nationality::{STATELESS, UNDETERMINED_NATIONALITY, VIETNAMESE, is_without_country};
@@ -101,10 +102,7 @@ pub fn verify_on(
     level: u32,
     today: Option<PartialDate>,
 ) -> Vec<AttributeVerdict> {
-    let mut findings: Vec<_> =
-        claims.iter().map(|claim| compare_claim(person, claim, weakest, level, today)).collect();
-    names::join_parts(person, claims, &mut findings, weakest);
-    claims.iter().zip(findings).map(|(claim, found)| found.verdict_on(claim.attribute)).collect()
+    Verifier { weakest, level, map: Map::base() }.verify(person, claims, today)
 }
 
 /// Whether an attribute can be verified for a date.
@@ -127,32 +125,82 @@ pub fn verify_past(
     level: u32,
     today: &PartialDate,
 ) -> AttributeVerdict {
-    let (day, attribute) = (claim.on.unwrap_or(*today), claim.attribute());
-    let found = if !has_periods(attribute) {
-        Finding::invalid(api::CLAIM_DATE_ATTRIBUTES.into())
-    } else if date::check(&day).is_err() || day.day == 0 || date::surely_before(today, &day) {
-        Finding::invalid(api::CLAIM_DATE_VALUES.into())
-    } else {
-        let is_born = born.is_none_or(|born| !date::surely_before(&day, &born));
-        let then = crate::facts::record_on(all, held_in(attribute)[0], &day).filter(|_| is_born);
-        let undated = Claim { on: None, ..claim.clone() };
-        let found =
-            compare_claim(then.as_ref().unwrap_or(&Person::default()), &undated, weakest, level, Some(day));
-        match then {
-            None if found.verdict != Verdict::InvalidInput && claim.on.is_some() => {
-                Finding::NOT_AVAILABLE.with_note(api::NOTE_DATE_UNDETERMINED)
-            }
-            Some(then)
-                if attribute == Attribute::PermanentResidence
-                    && then.permanent_residence.is_none()
-                    && found.verdict != Verdict::InvalidInput =>
-            {
-                Finding::yes(false)
-            }
-            _ => found,
+    Verifier { weakest, level, map: Map::base() }.verify_past((all, born), claim, today)
+}
+
+/// Everything besides the record on which a verdict depends.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub struct Verifier<'a> {
+    pub weakest: Weakest<'a>,
+    /// The cluster version.
+    pub level: u32,
+    pub map: &'static Map,
+}
+
+impl Verifier<'_> {
+    /// See [`verify_on`].
+    pub fn verify(
+        self,
+        person: &Person,
+        claims: &[Claim],
+        today: Option<PartialDate>,
+    ) -> Vec<AttributeVerdict> {
+        let mut findings: Vec<_> =
+            claims.iter().map(|claim| compare_claim(self, person, claim, today)).collect();
+        names::join_parts(person, claims, &mut findings, self.weakest);
+        claims.iter().zip(findings).map(|(claim, found)| found.verdict_on(claim.attribute)).collect()
+    }
+
+    /// See [`verify_past`].
+    pub fn verify_past(
+        self,
+        (all, born): (&[Fact], Option<PartialDate>),
+        claim: &Claim,
+        today: &PartialDate,
+    ) -> AttributeVerdict {
+        let found = self.verify_facts((all, born), claim, today);
+        if found.verdict() != Verdict::NotAvailable {
+            return found;
         }
-    };
-    AttributeVerdict { on: claim.on, ..found.verdict_on(claim.attribute) }
+        // The commune under which a home was recorded before a split is just as true, and may decide a claim in the old names.
+        let with_former = places::with_former_units(self.map, all);
+        let of_former = with_former.map(|all| self.verify_facts((&all, born), claim, today));
+        of_former.filter(|it| it.verdict() != Verdict::NotAvailable).unwrap_or(found)
+    }
+
+    fn verify_facts(
+        self,
+        (all, born): (&[Fact], Option<PartialDate>),
+        claim: &Claim,
+        today: &PartialDate,
+    ) -> AttributeVerdict {
+        let (day, attribute) = (claim.on.unwrap_or(*today), claim.attribute());
+        let found = if !has_periods(attribute) {
+            Finding::invalid(api::CLAIM_DATE_ATTRIBUTES.into())
+        } else if date::check(&day).is_err() || day.day == 0 || date::surely_before(today, &day) {
+            Finding::invalid(api::CLAIM_DATE_VALUES.into())
+        } else {
+            let is_born = born.is_none_or(|born| !date::surely_before(&day, &born));
+            let then = crate::facts::record_on(all, held_in(attribute)[0], &day).filter(|_| is_born);
+            let undated = Claim { on: None, ..claim.clone() };
+            let found = compare_claim(self, then.as_ref().unwrap_or(&Person::default()), &undated, Some(day));
+            match then {
+                None if found.verdict != Verdict::InvalidInput && claim.on.is_some() => {
+                    Finding::NOT_AVAILABLE.with_note(api::NOTE_DATE_UNDETERMINED)
+                }
+                Some(then)
+                    if attribute == Attribute::PermanentResidence
+                        && then.permanent_residence.is_none()
+                        && found.verdict != Verdict::InvalidInput =>
+                {
+                    Finding::yes(false)
+                }
+                _ => found,
+            }
+        };
+        AttributeVerdict { on: claim.on, ..found.verdict_on(claim.attribute) }
+    }
 }
 
 /// The weakest match strength that a claim on an attribute may require: CANONICAL or weaker.
@@ -207,26 +255,25 @@ pub fn held_in(attribute: Attribute) -> &'static [PersonField] {
 }
 
 fn compare_claim(
+    verifier: Verifier<'_>,
     person: &Person,
     claim: &Claim,
-    weakest: Weakest<'_>,
-    level: u32,
     today: Option<PartialDate>,
 ) -> Finding {
     let (Ok(attribute), None) = (Attribute::try_from(claim.attribute), claim.on) else {
         return Finding::of(Verdict::Unsupported);
     };
-    finding::required(claim, weakest)
-        .and_then(|least| compare_value(person, attribute, claim, least, level, today))
+    finding::required(claim, verifier.weakest)
+        .and_then(|least| compare_value(verifier, person, attribute, claim, least, today))
         .unwrap_or_else(Finding::invalid)
 }
 
 fn compare_value(
+    Verifier { level, map, .. }: Verifier<'_>,
     person: &Person,
     attribute: Attribute,
     claim: &Claim,
     least: MatchStrength,
-    level: u32,
     today: Option<PartialDate>,
 ) -> Comparison {
     use Attribute as A;
@@ -247,12 +294,12 @@ fn compare_value(
         A::Religion => codes::religion(&p.religion, value),
         A::ResidenceFileNo => codes::residence_file(&p.residence_file_no, value),
         A::Ethnicity => codes::ethnicity(p, value, least, level),
-        A::BirthPlace => places::address(p.birth_place.as_ref(), value, least),
-        A::BirthRegistrationPlace => places::address(p.birth_registration_place.as_ref(), value, least),
-        A::PlaceOfOrigin => places::address(p.place_of_origin.as_ref(), value, least),
-        A::PermanentResidence => places::address(p.permanent_residence.as_ref(), value, least),
-        A::CurrentResidence => places::address(p.current_residence.as_ref(), value, least),
-        A::TemporaryResidence => places::address(places::stays(p, today), value, least),
+        A::BirthPlace => places::address(map, p.birth_place.as_ref(), value, least),
+        A::BirthRegistrationPlace => places::address(map, p.birth_registration_place.as_ref(), value, least),
+        A::PlaceOfOrigin => places::address(map, p.place_of_origin.as_ref(), value, least),
+        A::PermanentResidence => places::address(map, p.permanent_residence.as_ref(), value, least),
+        A::CurrentResidence => places::address(map, p.current_residence.as_ref(), value, least),
+        A::TemporaryResidence => places::address(map, places::stays(map, p, today), value, least),
         A::Gender => facts::gender(p.gender(), value),
         A::PhysicalStatus => facts::physical_status(p, value),
         A::BloodType => facts::blood_type(p.blood_type(), value),

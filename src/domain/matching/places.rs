@@ -6,29 +6,34 @@ use std::borrow::Cow;
 
 use dancu_messages::api;
 use dancu_proto::registry::claim::Value;
-use dancu_proto::registry::{Address, MatchStrength, PartialDate, Person, TemporaryResidence, Verdict};
+use dancu_proto::registry::{Address, Fact, MatchStrength, PartialDate, Person, TemporaryResidence, Verdict};
 
 use super::finding::{self, Comparison, Finding, Note};
 use super::profile::strength;
 use crate::date::surely_before;
 use crate::policy::is_unconfirmed;
-use crate::units::{Coverage, covers_former};
+use crate::units::{Coverage, Map};
 use crate::{text, validate};
 
 /// Compares a claim with any of the addresses in the record.
 pub(super) fn address<'a>(
+    map: &Map,
     held: impl IntoIterator<Item = &'a Address>,
     value: Option<&Value>,
     least: MatchStrength,
 ) -> Comparison {
     let Some(Value::Address(claimed)) = value else { return Err(api::CLAIM_NEEDS_ADDRESS.into()) };
     let claimed = valid(claimed)?;
-    Ok(finding::any(held.into_iter().map(|held| compare(held, &claimed, least))))
+    Ok(finding::any(held.into_iter().map(|held| compare(map, held, &claimed, least))))
 }
 
 /// The addresses of the temporary residences that cover a day, or of all if the day is unknown. A stay includes the whole of its
 /// first and last month or year, if only those are recorded.
-pub(super) fn stays(person: &Person, day: Option<PartialDate>) -> impl Iterator<Item = &Address> {
+pub(super) fn stays<'a>(
+    map: &'static Map,
+    person: &'a Person,
+    day: Option<PartialDate>,
+) -> impl Iterator<Item = &'a Address> {
     let is_before = |one: Option<PartialDate>, other: Option<PartialDate>| {
         one.zip(other).is_some_and(|(one, other)| surely_before(&one, &other))
     };
@@ -38,7 +43,20 @@ pub(super) fn stays(person: &Person, day: Option<PartialDate>) -> impl Iterator<
         .iter()
         .filter(covers)
         .filter_map(|stay| stay.address.as_ref())
-        .filter(|it| !is_unconfirmed(person, it))
+        .filter(move |it| !is_unconfirmed(map, person, it))
+}
+
+/// The facts with the units that their homes had before a split was recorded for them; `None` if there are no such homes.
+pub(super) fn with_former_units(map: &'static Map, all: &[Fact]) -> Option<Vec<Fact>> {
+    let former = |fact: &Fact| {
+        let (former, present) = fact.undo.as_ref()?.former_address.as_ref().zip(fact.address.as_ref())?;
+        // The address may have been corrected since.
+        map.is_same_home(former, present)
+            .then(|| Address { detail: present.detail.clone(), ..former.clone() })
+    };
+    let restated =
+        |fact: &Fact| Fact { address: former(fact).or_else(|| fact.address.clone()), ..fact.clone() };
+    all.iter().any(|fact| former(fact).is_some()).then(|| all.iter().map(restated).collect())
 }
 
 /// The claim with its detail normalized, or the reason why it is invalid.
@@ -56,8 +74,8 @@ fn valid(claimed: &Address) -> Result<Cow<'_, Address>, Note> {
 }
 
 /// Compares the unit and the detail. NO_MATCH for either takes precedence, followed by NOT_AVAILABLE.
-fn compare(held: &Address, claimed: &Address, least: MatchStrength) -> Finding {
-    let place = match covers_former(claimed, held) {
+fn compare(map: &Map, held: &Address, claimed: &Address, least: MatchStrength) -> Finding {
+    let place = match map.covers_former(claimed, held) {
         Coverage::Covers => Finding::yes(true),
         Coverage::Apart => Finding::yes(false),
         Coverage::Undetermined => Finding::NOT_AVAILABLE.with_note(api::NOTE_UNIT_UNDETERMINED),

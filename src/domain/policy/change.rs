@@ -5,14 +5,18 @@ use std::collections::BTreeMap;
 
 use dancu_messages::{Message, api};
 use dancu_proto::error::reject;
-use dancu_proto::registry::{AccessPolicy, Agency, ApplyPoliciesRequest, Feed, Procedure, Rejection};
+use dancu_proto::registry::{
+    AccessPolicy, Agency, Amendment, ApplyPoliciesRequest, Feed, Procedure, Rejection,
+};
 use dancu_proto::store::TokenKeyRow;
 use dancu_proto::store::policy_row::Row;
 
-use super::keys::{AccessPolicyKey, AgencyKey, FeedKey, IssuerKey, ProcedureKey, TokenSecretKey};
+use super::keys::{
+    AccessPolicyKey, AgencyKey, AmendmentKey, FeedKey, IssuerKey, ProcedureKey, TokenSecretKey,
+};
 use super::{Policies, PolicyKey, check, issuers, token};
-use crate::feed;
 use crate::rows::RowKey;
+use crate::{date, feed, units};
 
 /// The maximum number of items of each kind in one request.
 const MAX_ITEMS: usize = 1000;
@@ -67,6 +71,34 @@ pub fn feed(policies: &Policies, asked: &Feed, now_ms: u64) -> Result<Put, Rejec
     Ok(FeedKey(&asked.name).entry(asked.clone()))
 }
 
+/// Validates an amendment by itself, and returns its row.
+fn amendment(policies: &Policies, asked: &Amendment, field: &str) -> Result<Put, Rejection> {
+    units::check_amendment_form(asked, field)?;
+    // Records may have the codes that a stored amendment created, so it must stay to explain them.
+    let stored = policies.amendments.get(&asked.id);
+    if stored.is_some_and(|it| (it.since, &it.communes) != (asked.since, &asked.communes)) {
+        return check::refuse(field, api::AmendmentChanged { id: &asked.id });
+    }
+    Ok(AmendmentKey(&asked.id).entry(asked.clone()))
+}
+
+/// Checks that the amendments of a request have taken effect.
+///
+/// # Errors
+/// `FIELD_INVALID`.
+#[doc(hidden)]
+pub fn check_dates(asked: &ApplyPoliciesRequest, now_ms: u64) -> Result<(), Rejection> {
+    let today = date::day_in_viet_nam(now_ms);
+    match asked
+        .amendments
+        .iter()
+        .position(|it| it.since.is_some_and(|since| date::surely_before(&today, &since)))
+    {
+        Some(i) => check::refuse(format!("amendments[{i}].since"), api::AMENDMENT_DATE),
+        None => Ok(()),
+    }
+}
+
 /// The tombstone row for a deleted change feed.
 pub fn deleted_feed(name: &str) -> Put {
     FeedKey(name).entry(Feed { name: name.to_owned(), ..Feed::default() })
@@ -82,13 +114,15 @@ pub fn is_deleted(policy: &AccessPolicy) -> bool {
     policy.purposes.is_empty()
 }
 
-/// Returns the rows for several changes, one for each key. Procedures and policies are processed before the agencies that use
+/// Returns the rows for several changes, one for each key. Procedures, policies and amendments are processed before the agencies that use
 /// them, and deletions last.
 ///
 /// # Errors
 /// The rejection of the first invalid item, with its name.
 pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap<PolicyKey, Row>, Rejection> {
-    let ApplyPoliciesRequest { procedures, policies: put, agencies, deleted_policies, issuers } = asked;
+    let ApplyPoliciesRequest { procedures, policies: put, agencies, deleted_policies, issuers, amendments } =
+        asked;
+    check::count("amendments", amendments.len(), 0, MAX_ITEMS)?;
     check::count("issuers", issuers.len(), 0, MAX_ITEMS)?;
     check::count("procedures", procedures.len(), 0, MAX_ITEMS)?;
     check::count("policies", put.len(), 0, MAX_ITEMS)?;
@@ -114,6 +148,12 @@ pub fn all(policies: &Policies, asked: &ApplyPoliciesRequest) -> Result<BTreeMap
     for (i, item) in issuers.iter().enumerate() {
         issuers::check_issuer(item, &format!("issuers[{i}]"))?;
         take(&mut after, IssuerKey(&item.name).entry(item.clone()));
+    }
+    for (i, item) in amendments.iter().enumerate() {
+        take(&mut after, amendment(policies, item, &format!("amendments[{i}]"))?);
+    }
+    if !amendments.is_empty() {
+        units::check_amendments(after.amendments())?;
     }
     for (i, item) in agencies.iter().enumerate() {
         let describe = |cause: Message| api::PolicyInvalidAgency { agency_id: &item.agency_id, cause };

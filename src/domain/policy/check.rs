@@ -75,8 +75,13 @@ pub fn agency(agency: &Agency, policies: &Policies) -> Checked {
         return refuse("agency.open_requests", api::AtMost { max: OPEN_REQUESTS });
     }
     count("agency.communes", agency.communes.len(), 0, 200)?;
-    if let Some(i) = agency.communes.iter().position(|code| units::commune(code).is_none()) {
+    if let Some(i) = agency.communes.iter().position(|code| policies.map().commune(code).is_none()) {
         return refuse(format!("agency.communes[{i}]"), api::COMMUNE_CODE_FORMAT);
+    }
+    count("agency.predecessors", agency.predecessors.len(), 0, 32)?;
+    let is_other = |id: &String| *id != agency.agency_id && policies.agency(id).is_some();
+    if let Some(i) = agency.predecessors.iter().position(|id| !is_other(id)) {
+        return refuse(format!("agency.predecessors[{i}]"), api::AGENCY_PREDECESSOR);
     }
     super::issuers::check_officers(agency, policies)?;
     provinces(&agency.provinces, "agency.provinces")
@@ -96,7 +101,7 @@ pub(crate) fn provinces(codes: &[String], field: &str) -> Checked {
 
 /// Validates `Person.unconfirmed_provinces`.
 pub(crate) fn unconfirmed(codes: &[String], field: &str, level: u32) -> Checked {
-    let is_commune = |code: &String| level >= crate::level::FACTS && units::commune(code).is_some();
+    let is_commune = |code: &String| level >= crate::level::FACTS && units::may_be_commune(code);
     let (communes, others): (Vec<_>, Vec<_>) = codes.iter().cloned().partition(is_commune);
     count(field, communes.len(), 0, super::permissions::UNCONFIRMED_COMMUNES).and(provinces(&others, field))
 }

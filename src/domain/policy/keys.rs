@@ -1,7 +1,7 @@
 //! The keys of the rows that [`Policies`](super::Policies) holds in memory, and of consents.
 
 use dancu_proto::cluster::Restriction;
-use dancu_proto::registry::{AccessPolicy, Agency, ConsentRecord, Feed, Procedure, TokenIssuer};
+use dancu_proto::registry::{AccessPolicy, Agency, Amendment, ConsentRecord, Feed, Procedure, TokenIssuer};
 use dancu_proto::store::{Recovery, TokenKeyRow};
 
 use crate::rows::{PolicyKey, RowKey, stored_as};
@@ -116,5 +116,16 @@ impl RowKey for ConsentOfKey<'_> {
 
     fn untyped(&self) -> PolicyKey {
         PolicyKey::ConsentOf(self.uid, self.id.to_owned())
+    }
+}
+
+/// An amendment of the communes, by its ID.
+pub struct AmendmentKey<'a>(pub &'a str);
+
+impl RowKey for AmendmentKey<'_> {
+    stored_as!(Amendment(Amendment));
+
+    fn untyped(&self) -> PolicyKey {
+        PolicyKey::Amendment(self.0.to_owned())
     }
 }

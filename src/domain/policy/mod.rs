@@ -62,7 +62,7 @@ mod token;
 mod writes;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 pub use crate::rows::PolicyKey;
 /// Deprecated: use [`documents`].
@@ -82,14 +82,15 @@ use dancu_messages::{Text, api};
 use dancu_proto::cluster::Restriction;
 use dancu_proto::error::reject;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, Attribute, ConsentRecord, ErrorReason, Feed, LegalBasis, MatchStrength, Operation,
-    Person, Procedure, Rejection, RequestContext, TokenIssuer,
+    AccessPolicy, Agency, Amendment, Attribute, ConsentRecord, ErrorReason, Feed, LegalBasis, MatchStrength,
+    Operation, Person, Procedure, Rejection, RequestContext, TokenIssuer,
 };
 use dancu_proto::store::policy_row::Row;
 use dancu_proto::store::{PolicyRow, Recovery};
 
 use super::access;
 use super::fields::{Fields, Set};
+use super::units::Map;
 
 /// The purpose that matches all purposes.
 const ANY: &str = "*";
@@ -108,6 +109,19 @@ pub struct Policies {
     token_keys: BTreeMap<String, TokenKey>,
     recovery: Option<Arc<Recovery>>,
     restriction: Option<Arc<Restriction>>,
+    amendments: BTreeMap<String, Arc<Amendment>>,
+    map: CachedMap,
+}
+
+/// The map of the amendments, which is built on first use.
+#[derive(Clone, Debug, Default)]
+struct CachedMap(OnceLock<&'static Map>);
+
+/// A cache is no part of a value.
+impl PartialEq for CachedMap {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
 }
 
 /// What one or several policies permit, prepared for fast checks.
@@ -281,6 +295,10 @@ impl Policies {
             Row::Issuer(issuer) => drop(self.issuers.insert(issuer.name.clone(), Arc::new(issuer.clone()))),
             Row::Restriction(restriction) => self.restriction = Some(Arc::new(restriction.clone())),
             Row::Recovery(recovery) => self.recovery = Some(Arc::new(recovery.clone())),
+            Row::Amendment(amendment) => {
+                self.amendments.insert(amendment.id.clone(), Arc::new(amendment.clone()));
+                self.map = CachedMap::default();
+            }
             Row::Consent(_)
             | Row::Act(_)
             | Row::BookEntry(_)
@@ -300,11 +318,39 @@ impl Policies {
 
     /// Whether rows with this key are stored here.
     pub fn keep(key: &PolicyKey) -> bool {
-        use PolicyKey::{Agency, Feed, Issuer, Policy, Procedure, Recovery, Restriction, TokenKey};
+        use PolicyKey::{
+            Agency, Amendment, Feed, Issuer, Policy, Procedure, Recovery, Restriction, TokenKey,
+        };
         matches!(
             key,
-            Agency(_) | Procedure(_) | Policy(_) | Feed(_) | Issuer(_) | TokenKey(_) | Recovery | Restriction
+            Agency(_)
+                | Procedure(_)
+                | Policy(_)
+                | Feed(_)
+                | Issuer(_)
+                | TokenKey(_)
+                | Recovery
+                | Restriction
+                | Amendment(_)
         )
+    }
+
+    /// All amendments of the communes, by ID.
+    #[doc(hidden)]
+    pub fn amendments(&self) -> impl Iterator<Item = &Amendment> {
+        self.amendments.values().map(AsRef::as_ref)
+    }
+
+    /// The administrative units with these amendments.
+    #[doc(hidden)]
+    pub fn map(&self) -> &'static Map {
+        self.map.0.get_or_init(|| Map::of(self.amendments()))
+    }
+
+    /// The permissions of a caller that is not authenticated.
+    #[doc(hidden)]
+    pub fn unrestricted(&self) -> Permissions {
+        Permissions::everything().on_map(self.map())
     }
 
     /// How this cluster took over the registry of an earlier one, or `None` if it was created from scratch.
@@ -425,7 +471,8 @@ impl Policies {
         let agency = self.licensed(agency_id)?;
         issuers::check_listed(agency, context)?;
         let by_tokens_alone = self.knows_by_tokens_alone(agency);
-        let mut permissions = Permissions::nothing(agency.clone(), by_tokens_alone, now_ms);
+        let mut permissions =
+            Permissions::nothing(agency.clone(), by_tokens_alone, now_ms).on_map(self.map());
         let (mut covered, mut closest) = (false, None);
         for policy in agency.policies.iter().filter_map(|name| self.policies.get(name)) {
             let uncovered = policy.uncovered(context);

@@ -6,7 +6,6 @@
 use dancu_proto::cluster::{NodeAssignment, Restriction};
 
 use super::Policies;
-use crate::units;
 
 static UNRESTRICTED: Restriction =
     Restriction { enabled: false, assignments: Vec::new(), withdrawn_node_ids: Vec::new() };
@@ -35,7 +34,7 @@ impl Policies {
             && agency
                 .communes
                 .iter()
-                .all(|code| units::commune(code).is_some_and(|it| has(it.province_code)));
+                .all(|code| self.map().commune(code).is_some_and(|it| has(it.province_code)));
         lies_within || assignment.agencies.contains(&agency.agency_id)
     }
 }

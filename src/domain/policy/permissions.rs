@@ -1,6 +1,7 @@
 //! The permissions of a call ([`Permissions`]): the fields that it may read or write, the attributes that it may verify, and the
 //! operations that it may use.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use dancu_defects::{self as defect, Defect};
@@ -15,7 +16,7 @@ use dancu_proto::registry::{
 use super::officers::DailyLimit;
 use super::{Compiled, Grants, Uncovered};
 use crate::fields::{Fields, Set};
-use crate::units::{self, Coverage, Unit};
+use crate::units::{self, Coverage, Map, Territory, Unit};
 use crate::{date, matching};
 
 /// The most communes in `Person.unconfirmed_provinces`. Further ones are recorded as their provinces.
@@ -39,6 +40,8 @@ pub struct Permissions {
     pub(super) permits: Grants,
     /// The provinces and communes to which the agency is limited. Empty means no limit.
     units: Arc<[Address]>,
+    /// The cluster's administrative units.
+    map: &'static Map,
     /// The operations that need a second officer's approval.
     pub(super) approvals: Set<Operation>,
     /// The day of the call in Viet Nam.
@@ -65,6 +68,7 @@ impl Permissions {
             agency: None,
             permits: Grants::ALL,
             units: Arc::new([]),
+            map: Map::base(),
             approvals: Set::NONE,
             today: PartialDate::default(),
             consenting: None,
@@ -80,6 +84,7 @@ impl Permissions {
     pub(super) fn nothing(agency: Arc<Agency>, by_tokens_alone: bool, now_ms: u64) -> Self {
         Self {
             units: agency.provinces.iter().chain(&agency.communes).map(|code| unit(code)).collect(),
+            map: Map::base(),
             approvals: Set::NONE,
             today: date::day_in_viet_nam(now_ms),
             agency: Some(agency),
@@ -91,6 +96,25 @@ impl Permissions {
             daily_limits: Vec::new(),
             uncovered: Vec::new(),
         }
+    }
+
+    /// The same permissions, with their units on this map.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_map(self, map: &'static Map) -> Self {
+        Self { map, ..self }
+    }
+
+    /// The administrative units of the cluster that gave these permissions.
+    #[doc(hidden)]
+    pub fn map(&self) -> &'static Map {
+        self.map
+    }
+
+    /// Whether the agency has taken over the register books of another one.
+    #[doc(hidden)]
+    pub fn succeeds(&self, agency_id: &str) -> bool {
+        self.agency.as_ref().is_some_and(|agency| agency.predecessors.iter().any(|id| id == agency_id))
     }
 
     /// Records a policy that does not cover `part` of the call.
@@ -338,12 +362,23 @@ impl Permissions {
     /// The codes of the provinces to which the permissions are limited. It omits communes, so only [`Self::is_limited_to_units`] tells
     /// whether there is a limit.
     pub fn provinces(&self) -> impl Iterator<Item = &str> {
-        self.units().filter(|code| units::commune(code).is_none())
+        self.units.iter().filter(|unit| !is_commune(unit)).map(|unit| unit.unit_code.as_str())
     }
 
     /// The codes of the provinces and communes to which the permissions are limited. Empty means no limit.
     pub fn units(&self) -> impl Iterator<Item = &str> {
         self.units.iter().map(|unit| unit.unit_code.as_str())
+    }
+
+    /// Like [`Self::units`], with the codes of all communes of V34 that overlap the permitted ones.
+    pub(crate) fn recorded_units(&self) -> BTreeSet<&str> {
+        let communes = self.units().filter_map(|code| self.map.commune(code));
+        let overlapping = communes.filter(|it| it.is_amended()).flat_map(|it| self.map.units_in(it));
+        overlapping
+            .filter(|it| it.edition == UnitEdition::V34)
+            .map(|it| it.code)
+            .chain(self.units())
+            .collect()
     }
 
     /// Whether one of the permitted units is a commune.
@@ -380,10 +415,11 @@ impl Permissions {
         let temporary = temporary.filter_map(|residence| residence.address.as_ref());
         let is_unconfirmed = |own: &Address, stay: &Address| {
             let mut unconfirmed = person.unconfirmed_provinces.iter().map(|code| unit(code));
-            unconfirmed.any(|it| province_code(&it) == province_code(own) && may_contain(&it, stay))
+            unconfirmed.any(|it| province_code(&it) == province_code(own) && may_contain(self.map, &it, stay))
         };
-        let gives_access =
-            |stay| self.units.iter().any(|own| may_contain(own, stay) && !is_unconfirmed(own, stay));
+        let gives_access = |stay| {
+            self.units.iter().any(|own| may_contain(self.map, own, stay) && !is_unconfirmed(own, stay))
+        };
         !self.is_limited_to_units()
             || person.permanent_residence.as_ref().is_some_and(|home| self.covers_address(home))
             || person.current_residence.iter().chain(temporary).any(gives_access)
@@ -394,7 +430,8 @@ impl Permissions {
     /// may contain the place of registration, or else its first one. Empty for a writer that is not limited to any.
     pub(crate) fn registering_unit(&self, child: &Person) -> String {
         let place = child.birth_registration_place.as_ref();
-        let may_be_there = |own: &&Address| place.is_some_and(|it| units::covers(own, it) != Coverage::Apart);
+        let may_be_there =
+            |own: &&Address| place.is_some_and(|it| self.map.covers(own, it) != Coverage::Apart);
         let own = self.units.iter().find(may_be_there).or_else(|| self.units.first());
         own.map(|unit| unit.unit_code.clone()).unwrap_or_default()
     }
@@ -404,10 +441,12 @@ impl Permissions {
     /// Any other writer must not give itself access.
     pub(crate) fn vouch_for(&self, person: &mut Person, stay: &Address, has_ended: bool) {
         if self.covers(person) {
-            person.unconfirmed_provinces.retain(|code| has_ended || !may_contain(&unit(code), stay));
+            person
+                .unconfirmed_provinces
+                .retain(|code| has_ended || !may_contain(self.map, &unit(code), stay));
             return;
         }
-        for own in self.units.iter().filter(|own| may_contain(own, stay)) {
+        for own in self.units.iter().filter(|own| may_contain(self.map, own, stay)) {
             let has_room = person.unconfirmed_provinces.len() < UNCONFIRMED_COMMUNES;
             let own = if has_room { &own.unit_code } else { province_code(own) };
             if person.unconfirmed_provinces.iter().all(|code| code != own) {
@@ -418,7 +457,7 @@ impl Permissions {
 
     /// Whether an address is, or may be, in a permitted unit.
     pub fn covers_address(&self, address: &Address) -> bool {
-        !self.is_limited_to_units() || self.units.iter().any(|unit| may_contain(unit, address))
+        !self.is_limited_to_units() || self.units.iter().any(|unit| may_contain(self.map, unit, address))
     }
 
     /// Whether the call relies on a person's consent.
@@ -450,20 +489,24 @@ impl Permissions {
 }
 
 /// Whether a residence is in a commune that recorded it under release 0.5.0, and nobody has confirmed that.
-pub(crate) fn is_unconfirmed(person: &Person, address: &Address) -> bool {
+pub(crate) fn is_unconfirmed(map: &'static Map, person: &Person, address: &Address) -> bool {
     person
         .unconfirmed_provinces
         .iter()
         .map(|code| unit(code))
-        .any(|it| is_commune(&it) && may_contain(&it, address))
+        .any(|it| is_commune(&it) && may_contain(map, &it, address))
 }
 
 /// Whether an address is, or may be, in a province or a commune.
-fn may_contain(unit: &Address, address: &Address) -> bool {
-    if is_commune(unit) {
-        return units::communes_of(address).iter().any(|commune| commune.code == unit.unit_code);
+fn may_contain(map: &'static Map, unit: &Address, address: &Address) -> bool {
+    if !is_commune(unit) {
+        return !address.unit_code.is_empty() && map.covers(unit, address) != Coverage::Apart;
     }
-    !address.unit_code.is_empty() && units::covers(unit, address) != Coverage::Apart
+    let has_it = |communes: &[&Unit]| communes.iter().any(|commune| commune.code == unit.unit_code);
+    // An abolished commune keeps the people that it had, but gets none of its successor's others.
+    has_it(map.communes_of(address))
+        || (map.has_amended(unit)
+            && (has_it(units::communes_of(address)) || map.covers(unit, address) == Coverage::Covers))
 }
 
 /// Whether a permitted unit is a commune. A province's code has two digits.
@@ -473,8 +516,8 @@ fn is_commune(unit: &Address) -> bool {
 
 /// The code of a province, or of a commune's province.
 fn province_code(unit: &Address) -> &str {
-    let commune = is_commune(unit).then(|| units::commune(&unit.unit_code)).flatten();
-    commune.map_or(&unit.unit_code, |commune| commune.province_code)
+    let province = is_commune(unit).then(|| Territory::of(Some(unit)).province(UnitEdition::V34)).flatten();
+    province.map_or(&unit.unit_code, |province| province.code)
 }
 
 /// A province or a commune of the current edition.

@@ -4,12 +4,14 @@
 use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
 
-use dancu_proto::registry::{Gender, Person, PersonField, PersonStatus, PhysicalStatusKind, StatisticsCount};
+use dancu_proto::registry::{
+    Address, Gender, Person, PersonField, PersonStatus, PhysicalStatusKind, StatisticsCount, UnitEdition,
+};
 
 use super::Month;
 use super::table::{Cell, Figures, Grouping, LAST_AGE, Table};
 use crate::feed::PersonChange;
-use crate::units::{self, Territory};
+use crate::units::{Map, Territory};
 
 /// The fields of a record that determine where it is counted, besides its status.
 pub const FIELDS: [PersonField; 4] = [
@@ -28,13 +30,38 @@ struct Group {
     born: Month,
 }
 
+/// The district or commune of an address. Its current commune is found only for a table, so amendments change no counts.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct RecordedUnit {
+    edition: UnitEdition,
+    digits: u8,
+    code: u32,
+}
+
+impl RecordedUnit {
+    fn of(address: &Address) -> Option<Self> {
+        let digits = u8::try_from(address.unit_code.len()).ok().filter(|digits| *digits > 2)?;
+        Some(Self { edition: address.unit_edition(), digits, code: address.unit_code.parse().ok()? })
+    }
+
+    /// The code of its current commune, unless it was divided.
+    fn commune(self, map: &'static Map) -> Option<&'static str> {
+        let unit_code = format!("{:01$}", self.code, usize::from(self.digits));
+        match map.communes_of(&Address { unit_code, unit_edition: self.edition.into(), ..Address::default() })
+        {
+            [only] => Some(only.code),
+            _ => None,
+        }
+    }
+}
+
 /// The people who are alive at one revision.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Population {
     /// The count of each group. Zero counts are removed. A count may be negative while changes are being reverted.
     groups: HashMap<Group, i64>,
-    /// The same people by territory, commune and gender. Months of birth would take a hundred times the memory of `groups`.
-    communes: HashMap<(Territory, Option<&'static str>, Gender), i64>,
+    /// The same people by territory, recorded unit and gender. Months of birth would take a hundred times the memory of `groups`.
+    communes: HashMap<(Territory, Option<RecordedUnit>, Gender), i64>,
 }
 
 impl Population {
@@ -63,10 +90,7 @@ impl Population {
 
     fn count(&mut self, person: &Person, people: i64) {
         let Some(group) = group(person) else { return };
-        let commune = match person.permanent_residence.as_ref().map(units::communes_of) {
-            Some([only]) => Some(only.code),
-            _ => None,
-        };
+        let commune = person.permanent_residence.as_ref().and_then(RecordedUnit::of);
         adjust(&mut self.groups, group, people);
         adjust(&mut self.communes, (group.territory, commune, group.gender), people);
     }
@@ -79,14 +103,20 @@ impl Population {
     /// Builds a table, with ages as of the first day of `ages_on`.
     pub fn table(&self, ages_on: Month, by: &Grouping, figures: &Figures) -> Vec<StatisticsCount> {
         let mut table = Table::new(by);
+        let mut cells: BTreeMap<Cell, u64> = BTreeMap::new();
         if by.uses_communes {
-            for (&(province, commune, gender), people) in &self.communes {
-                let cell = Cell { province, commune, gender, ..Cell::default() };
-                table.add(cell, figures.of_commune(&cell, u64::try_from(*people).unwrap_or_default()));
+            for (&(province, unit, gender), people) in &self.communes {
+                let cell = Cell {
+                    province,
+                    commune: unit.and_then(|it| it.commune(by.map)),
+                    gender,
+                    ..Cell::default()
+                };
+                *cells.entry(cell).or_default() += u64::try_from(*people).unwrap_or_default();
             }
+            cells.into_iter().for_each(|(cell, people)| table.add(cell, figures.of_commune(&cell, people)));
             return table.counts();
         }
-        let mut cells: BTreeMap<Cell, u64> = BTreeMap::new();
         for (group, people) in &self.groups {
             let Group { territory: province, gender, born } = *group;
             let age = figures.age_of_cell((ages_on.since(born) / 12).min(LAST_AGE));

@@ -10,7 +10,7 @@ use dancu_proto::registry::{
 };
 
 use super::Month;
-use crate::units::{self, Territory};
+use crate::units::{Map, Territory};
 
 /// The lowest age of the last group, which includes all higher ages.
 pub(super) const LAST_AGE: u32 = 100;
@@ -68,7 +68,7 @@ impl Figures {
 
     /// Whether the counts are limited to units among which is a commune. Only cells of communes can respect that.
     fn is_of_communes(&self) -> bool {
-        matches!(self, Self::Exact(codes) | Self::Large(codes) if codes.iter().any(|code| units::commune(code).is_some()))
+        matches!(self, Self::Exact(codes) | Self::Large(codes) if codes.iter().any(|code| code.len() > 2))
     }
 
     /// The count to report for the cell of a commune; 0 if it is not included. Except in the caller's own communes, `Large` counts are
@@ -99,6 +99,7 @@ pub struct Grouping {
     /// Whether the table is computed from the cells of communes, which have no ages and no events.
     pub(super) uses_communes: bool,
     edition: UnitEdition,
+    pub(super) map: &'static Map,
 }
 
 impl Grouping {
@@ -141,7 +142,14 @@ impl Grouping {
         {
             return Err(reject(ErrorReason::FieldInvalid, "by", api::STATISTICS_COMMUNE_ONLY_BY_GENDER));
         }
-        Ok(Self { by: groups, uses_communes, edition })
+        Ok(Self { by: groups, uses_communes, edition, map: Map::base() })
+    }
+
+    /// The same groups, with the communes of this map.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_map(self, map: &'static Map) -> Self {
+        Self { map, ..self }
     }
 
     /// The edition of provinces.
@@ -240,7 +248,7 @@ impl<'a> Table<'a> {
             age_from: cell.age,
             event: cell.event.into(),
             month: cell.month.map(Month::date),
-            commune: cell.commune.and_then(units::commune).map(|unit| StatisticsProvince {
+            commune: cell.commune.and_then(|code| self.by.map.commune(code)).map(|unit| StatisticsProvince {
                 code: unit.code.to_owned(),
                 edition: unit.edition.into(),
                 name: unit.name.to_owned(),

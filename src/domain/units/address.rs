@@ -4,7 +4,7 @@
 
 use dancu_proto::registry::{Address, Person, UnitEdition};
 
-use super::{Unit, convert, listed, padded};
+use super::{Map, Unit, listed, padded};
 
 /// Whether the unit of one address contains another address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,21 +21,7 @@ pub enum Coverage {
 /// Whether the unit of `claimed` contains or equals that of `held`; each may be of either edition. Details are ignored.
 /// Abroad, the country is the unit.
 pub fn covers(claimed: &Address, held: &Address) -> Coverage {
-    if is_abroad(claimed) || is_abroad(held) {
-        return if claimed.country == held.country { Coverage::Covers } else { Coverage::Apart };
-    }
-    let known = claimed.unit_edition() != UnitEdition::Unspecified && !claimed.unit_code.is_empty();
-    if known && claimed.unit_edition == held.unit_edition && claimed.unit_code == held.unit_code {
-        return Coverage::Covers;
-    }
-    let held = readings(held);
-    let pairs = readings(claimed)
-        .into_iter()
-        .flatten()
-        .flat_map(|claimed| held.into_iter().flatten().map(|held| claimed.coverage_of(held)));
-    pairs
-        .reduce(|one, other| if one == other { one } else { Coverage::Undetermined })
-        .unwrap_or(Coverage::Undetermined)
+    Map::base().covers(claimed, held)
 }
 
 /// Generates the accessors for a record's single-address fields, so that the fields are listed in only one place.
@@ -67,28 +53,58 @@ address_fields!(
 /// Converts each of a person's addresses to `edition` if it maps to exactly one unit there. Other addresses stay as recorded,
 /// with their `unit_edition`. `UNSPECIFIED` changes nothing.
 pub fn in_edition(person: &mut Person, edition: UnitEdition) {
-    addresses_mut(person).for_each(|address| convert_address(address, edition));
-    let temporary = person.temporary_residences.iter_mut().filter_map(|residence| residence.address.as_mut());
-    temporary.for_each(|address| convert_address(address, edition));
+    Map::base().in_edition(person, edition);
 }
 
-fn convert_address(address: &mut Address, edition: UnitEdition) {
-    if address.unit_edition() == edition {
-        return;
+impl Map {
+    /// Like [`covers`]. It is one direction of [`Map::compare`].
+    pub fn covers(&self, claimed: &Address, held: &Address) -> Coverage {
+        if is_abroad(claimed) || is_abroad(held) {
+            return if claimed.country == held.country { Coverage::Covers } else { Coverage::Apart };
+        }
+        let known = claimed.unit_edition() != UnitEdition::Unspecified && !claimed.unit_code.is_empty();
+        if known && claimed.unit_edition == held.unit_edition && claimed.unit_code == held.unit_code {
+            return Coverage::Covers;
+        }
+        let held = self.readings(held);
+        let pairs = self
+            .readings(claimed)
+            .into_iter()
+            .flatten()
+            .flat_map(|claimed| held.into_iter().flatten().map(|held| claimed.coverage_of(held)));
+        pairs
+            .reduce(|one, other| if one == other { one } else { Coverage::Undetermined })
+            .unwrap_or(Coverage::Undetermined)
     }
-    let [Some(unit), None] = readings(address) else { return };
-    if let [only] = convert(unit, edition)[..] {
-        address.unit_code = only.code.to_owned();
-        address.unit_edition = only.edition.into();
-    }
-}
 
-/// The units that an address's code may mean: one, none, or, for three digits of V63, a district and a province.
-pub(super) fn readings(address: &Address) -> [Option<&'static Unit>; 2] {
-    let (edition, code) = (address.unit_edition(), address.unit_code.as_str());
-    match (listed(edition, code), padded(edition, code)) {
-        (None, province) => [province, None],
-        (unit, province) => [unit, province],
+    /// Like [`in_edition`]. In V34, an abolished commune becomes its successor if it has only one.
+    pub fn in_edition(&self, person: &mut Person, edition: UnitEdition) {
+        addresses_mut(person).for_each(|address| self.convert_address(address, edition));
+        let temporary =
+            person.temporary_residences.iter_mut().filter_map(|residence| residence.address.as_mut());
+        temporary.for_each(|address| self.convert_address(address, edition));
+    }
+
+    fn convert_address(&self, address: &mut Address, edition: UnitEdition) {
+        if edition == UnitEdition::Unspecified
+            || (address.unit_edition() == edition && !self.has_amended(address))
+        {
+            return;
+        }
+        let [Some(unit), None] = self.readings(address) else { return };
+        if let [only] = self.convert(unit, edition)[..] {
+            address.unit_code = only.code.to_owned();
+            address.unit_edition = only.edition.into();
+        }
+    }
+
+    /// The units that an address's code may mean: one, none, or, for three digits of V63, a district and a province.
+    pub(super) fn readings(&self, address: &Address) -> [Option<&'static Unit>; 2] {
+        let (edition, code) = (address.unit_edition(), address.unit_code.as_str());
+        match (self.amended(edition, code).or_else(|| listed(edition, code)), padded(edition, code)) {
+            (None, province) => [province, None],
+            (unit, province) => [unit, province],
+        }
     }
 }
 

@@ -29,6 +29,11 @@ pub fn commune(code: &str) -> Option<&'static Unit> {
     find(V34, code).filter(|_| code.len() == DIGITS)
 }
 
+/// Whether a commune of V34 has this code, or an amendment can give it to one.
+pub(crate) fn may_be_commune(code: &str) -> bool {
+    commune(code).is_some() || super::former::numbered_in(code).is_some()
+}
+
 /// The communes in which an address may lie: one, or several if it is in a former commune that was divided. An address that names
 /// only a province or a district has none, because it would otherwise be in reach of hundreds of communes.
 pub fn communes_of(address: &Address) -> &'static [&'static Unit] {

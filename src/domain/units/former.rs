@@ -10,44 +10,65 @@
 
 use dancu_proto::registry::{Address, UnitEdition};
 
-use super::address::{Coverage, covers, readings};
-use super::{Unit, listed, table};
+use super::{Coverage, Map, Unit, listed, table};
 
 /// Former communes whose codes fall in another province's range, each with its real province. They kept their codes when a
 /// border moved.
 const ELSEWHERE: [(&str, &str); 2] = [("04933", "17"), ("09622", "25")];
 
-/// Like [`covers`], for addresses that may name a former commune.
+/// Like [`covers`](super::covers), for addresses that may name a former commune.
 pub fn covers_former(claimed: &Address, held: &Address) -> Coverage {
-    let coverage = covers(claimed, held);
-    if coverage != Coverage::Undetermined {
-        return coverage;
-    }
-    let within = |larger: &Unit, smaller: &Unit| larger.coverage_of(smaller);
-    let all = |found: Vec<Coverage>| {
-        let first = found.first().copied().unwrap_or(Coverage::Undetermined);
-        if found.iter().all(|coverage| *coverage == first) { first } else { Coverage::Undetermined }
-    };
-    match (province(claimed), province(held)) {
-        (None, Some(province)) => {
-            all(readings(claimed).into_iter().flatten().map(|unit| within(unit, province)).collect())
+    Map::base().covers_former(claimed, held)
+}
+
+impl Map {
+    /// Like [`covers_former`].
+    pub fn covers_former(&self, claimed: &Address, held: &Address) -> Coverage {
+        let coverage = self.covers(claimed, held);
+        if coverage != Coverage::Undetermined {
+            return coverage;
         }
-        // The commune's location within that province is unknown.
-        (Some(province), None) => {
-            let found =
-                all(readings(held).into_iter().flatten().map(|unit| within(province, unit)).collect());
-            if found == Coverage::Apart { found } else { Coverage::Undetermined }
+        let within = |larger: &Unit, smaller: &Unit| larger.coverage_of(smaller);
+        let all = |found: Vec<Coverage>| {
+            let first = found.first().copied().unwrap_or(Coverage::Undetermined);
+            if found.iter().all(|coverage| *coverage == first) { first } else { Coverage::Undetermined }
+        };
+        match (province(claimed), province(held)) {
+            (None, Some(province)) => {
+                all(self.readings(claimed).into_iter().flatten().map(|unit| within(unit, province)).collect())
+            }
+            // The commune's location within that province is unknown.
+            (Some(province), None) => {
+                let found = all(self
+                    .readings(held)
+                    .into_iter()
+                    .flatten()
+                    .map(|unit| within(province, unit))
+                    .collect());
+                if found == Coverage::Apart { found } else { Coverage::Undetermined }
+            }
+            (Some(one), Some(other)) if one != other => Coverage::Apart,
+            _ => Coverage::Undetermined,
         }
-        (Some(one), Some(other)) if one != other => Coverage::Apart,
-        _ => Coverage::Undetermined,
     }
 }
 
 /// The province of the former commune that an address names.
 pub(super) fn province(address: &Address) -> Option<&'static Unit> {
-    let code = address.unit_code.as_str();
-    let is_commune = code.len() == 5 && code.bytes().all(|byte| byte.is_ascii_digit());
-    if address.unit_edition() != UnitEdition::V63 || !is_commune {
+    let is_former = address.unit_edition() == UnitEdition::V63;
+    is_former.then(|| between_neighbors(&address.unit_code)).flatten()
+}
+
+/// The former province to whose range the code of a commune belongs. Communes that were formed since 2025 continue that numbering.
+pub(super) fn numbered_in(code: &str) -> Option<&'static Unit> {
+    let listed_commune = listed(UnitEdition::V63, code).filter(|_| code.len() == 5);
+    listed_commune
+        .map_or_else(|| between_neighbors(code), |unit| listed(UnitEdition::V63, unit.province_code))
+}
+
+/// The province of a code that is not on the list of V63.
+fn between_neighbors(code: &str) -> Option<&'static Unit> {
+    if code.len() != 5 || !code.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
     if let Some((_, province)) = ELSEWHERE.iter().find(|(former, _)| *former == code) {

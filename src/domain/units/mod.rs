@@ -61,17 +61,28 @@
 //! The second list thus confirms nearly all `Covers` and `Apart` results, and none of the others is known to be wrong.
 //! `Undetermined` may be returned more often than necessary.
 //!
+//! # Amendments
+//!
+//! Operators record later renamings, mergers and splits as *amendments*. A [`Map`] is the built-in list with a cluster's
+//! amendments, and the free functions of this module use the built-in list alone. A code never loses territory: a merged commune
+//! may keep the code of a predecessor, but the parts of a divided one get new codes. So every recorded address stays true.
+//!
 //! # Deliberately absent
 //!
 //! * The size of a part, and which houses are in it. An address in a commune that was split stays undetermined.
 //! * Names of units abolished before 30 June 2025.
-//! * Boundary changes since 1 July 2025. Changes to a unit's name or kind (such as rural commune or ward) are included, and are
-//!   listed in `renamed34.csv`.
+//! * Changes of provinces since 1 July 2025. The built-in list has no boundary changes of communes either, only the new names and
+//!   kinds (such as rural commune or ward) in `renamed34.csv`.
 //! * Province and district boundaries that moved before 2025. V63 is the list as of its last day.
 
 mod address;
+mod amendments;
 mod communes;
 mod former;
+mod ground;
+mod map;
+#[cfg(test)]
+pub(crate) mod map_tests;
 mod named;
 mod names;
 mod table;
@@ -82,9 +93,13 @@ mod tests;
 use std::ops::Range;
 
 pub use address::{ADDRESS_FIELDS, Coverage, addresses, covers, in_edition};
+pub(crate) use amendments::{check as check_amendments, check_form as check_amendment_form};
+pub(crate) use communes::may_be_commune;
 #[doc(hidden)]
 pub use communes::{commune, communes_of, has_moved, units_in};
 pub use former::covers_former;
+#[doc(hidden)]
+pub use map::{Map, Relation};
 pub use named::{Named, Written, addressed, named, resembling, without};
 // `bearing` is the released name.
 pub use names::{all_named, all_named as bearing, is_called};
@@ -112,6 +127,8 @@ pub struct Unit {
     own: Range<u16>,
     /// Its parts, numbered in the order of the other edition; ascending, never empty.
     other: Box<[u16]>,
+    /// The territory of a commune that an amendment names. Such a commune has no parts.
+    ground: Option<Box<ground::Ground>>,
 }
 
 /// A name that a unit no longer has.
@@ -158,6 +175,12 @@ impl Unit {
 
     /// Whether this unit contains another one; each may be of either edition.
     fn coverage_of(&self, held: &Unit) -> Coverage {
+        match (&self.ground, &held.ground) {
+            (None, None) => {}
+            (Some(_), Some(_)) if self.code == held.code => return Coverage::Covers,
+            (Some(ground), _) => return ground.coverage_of(held),
+            (None, Some(ground)) => return ground.coverage_by(self),
+        }
         let ground = &self.own;
         let (all, any) = if self.edition == held.edition {
             let all = ground.start <= held.own.start && held.own.end <= ground.end;

@@ -15,8 +15,8 @@
 
 use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
 
-use super::names::{KINDS, all_named, begins, called, contains, is_called, kind_of, nearest, only, province};
-use super::{Unit, convert};
+use super::names::{KINDS, begins, contains, is_called, kind_of, province};
+use super::{Map, Unit};
 use crate::text;
 
 /// The maximum number of words in a province's name.
@@ -56,77 +56,98 @@ impl Named {
 
 /// Finds the unit in an address, restricted to `edition` if that is specified.
 pub fn named(text: &str, edition: UnitEdition, written: Written) -> Option<Named> {
-    let text = text::nfc_trimmed(text);
-    let text = text.trim_end_matches(['.', ' ']);
-    let mut best: Option<Named> = None;
-    // Some addresses have hyphens or nothing instead of commas, but names have hyphens too.
-    for way in [SplitAt::Commas, SplitAt::Hyphens, SplitAt::Kinds, SplitAt::Province] {
-        let found = in_parts(text, parts(text, way), edition, written);
-        let Some(found) = found.filter(|found| way != SplitAt::Province || found.unit.code.len() == 5) else {
-            continue;
-        };
-        if best.as_ref().is_none_or(|best| best.unit.code.len() < found.unit.code.len()) {
-            best = Some(found);
-        }
-        if best.as_ref().is_some_and(|best| best.unit.code.len() == 5) {
-            break;
-        }
-    }
-    best
+    Map::base().named(text, edition, written)
 }
 
-/// Finds the unit in an address that is being entered now, such as `Số 12, phường Hoàn Kiếm, Hà Nội`. The search is restricted to
-/// `edition` if that is specified.
+/// Finds the unit in an address that is being entered now, such as `Số 12, phường Hoàn Kiếm, Hà Nội`.
 ///
 /// # Errors
 /// The candidate units if the name is ambiguous, or an empty list if it is unknown.
 pub fn addressed(text: &str, edition: UnitEdition) -> Result<Named, Vec<&'static Unit>> {
-    // Digits alone are a unit code without its edition, not the name of a numbered district.
-    if text.trim().bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err(Vec::new());
-    }
-    let found = named(text, edition, Written::Now);
-    let (name, province) = match found {
-        // If only the province was found and text precedes it, then the commune's name was not recognized.
-        Some(found) if found.unit.code.len() > 2 || found.rest.is_empty() => return Ok(found),
-        Some(found) => (found.rest, Some(found.unit)),
-        None => (text.to_owned(), None),
-    };
-    let name = name.rsplit(',').next().unwrap_or_default().trim();
-    Err(candidates(name, province, edition))
+    Map::base().addressed(text, edition)
 }
 
-/// The units that an ambiguous name may mean; empty if the name is unknown.
-fn candidates(name: &str, province: Option<&Unit>, edition: UnitEdition) -> Vec<&'static Unit> {
-    let [mut current, former] = [V34, V63].map(|edition| {
-        let mut units = all_named(name, edition);
-        units.retain(|unit| province.is_none_or(|province| contains(province, unit)));
-        units
-    });
-
-    let districts = former.iter().copied().filter(|unit| unit.code.len() == 3);
-    match edition {
-        V63 => current.clear(),
-        _ if current.is_empty() => {}
-        V34 => current.extend(districts.flat_map(|district| convert(district, V34))),
-        Unspecified => current.extend(districts),
-    }
-    current.sort_by_key(|unit| (unit.edition != V34, unit.code));
-    current.dedup();
-
-    let former = if edition == V34 { Vec::new() } else { former };
-    [current, former].into_iter().find(|units| units.len() > 1).unwrap_or_default()
-}
-
-/// The communes that an address may mean if it misspells the name of its commune. If the address has a province, they are in that
-/// province.
+/// The communes that an address may mean if it misspells the name of its commune.
 pub fn resembling(text: &str) -> Vec<&'static Unit> {
-    let (rest, around) = match named(text, Unspecified, Written::Now) {
-        Some(found) => (found.rest, Some(found.unit)),
-        None => (text::nfc_trimmed(text).to_string(), None),
-    };
-    let name = parts(&rest, SplitAt::Kinds).pop().map_or("", |(_, name)| name);
-    nearest(name, |unit| unit.code.len() == 5 && around.is_none_or(|around| !around.is_apart(unit)))
+    Map::base().resembling(text)
+}
+
+impl Map {
+    /// Finds the unit in an address, restricted to `edition` if that is specified.
+    pub fn named(&self, text: &str, edition: UnitEdition, written: Written) -> Option<Named> {
+        let text = text::nfc_trimmed(text);
+        let text = text.trim_end_matches(['.', ' ']);
+        let mut best: Option<Named> = None;
+        // Some addresses have hyphens or nothing instead of commas, but names have hyphens too.
+        for way in [SplitAt::Commas, SplitAt::Hyphens, SplitAt::Kinds, SplitAt::Province] {
+            let found = in_parts(self, text, parts(text, way), edition, written);
+            let Some(found) = found.filter(|found| way != SplitAt::Province || found.unit.code.len() == 5)
+            else {
+                continue;
+            };
+            if best.as_ref().is_none_or(|best| best.unit.code.len() < found.unit.code.len()) {
+                best = Some(found);
+            }
+            if best.as_ref().is_some_and(|best| best.unit.code.len() == 5) {
+                break;
+            }
+        }
+        best
+    }
+
+    /// Finds the unit in an address that is being entered now, such as `Số 12, phường Hoàn Kiếm, Hà Nội`. The search is restricted to
+    /// `edition` if that is specified.
+    ///
+    /// # Errors
+    /// The candidate units if the name is ambiguous, or an empty list if it is unknown.
+    pub fn addressed(&self, text: &str, edition: UnitEdition) -> Result<Named, Vec<&'static Unit>> {
+        // Digits alone are a unit code without its edition, not the name of a numbered district.
+        if text.trim().bytes().all(|byte| byte.is_ascii_digit()) {
+            return Err(Vec::new());
+        }
+        let found = self.named(text, edition, Written::Now);
+        let (name, province) = match found {
+            // If only the province was found and text precedes it, then the commune's name was not recognized.
+            Some(found) if found.unit.code.len() > 2 || found.rest.is_empty() => return Ok(found),
+            Some(found) => (found.rest, Some(found.unit)),
+            None => (text.to_owned(), None),
+        };
+        let name = name.rsplit(',').next().unwrap_or_default().trim();
+        Err(self.candidates(name, province, edition))
+    }
+
+    /// The units that an ambiguous name may mean; empty if the name is unknown.
+    fn candidates(&self, name: &str, province: Option<&Unit>, edition: UnitEdition) -> Vec<&'static Unit> {
+        let [mut current, former] = [V34, V63].map(|edition| {
+            let mut units = self.all_named(name, edition);
+            units.retain(|unit| province.is_none_or(|province| contains(province, unit)));
+            units
+        });
+
+        let districts = former.iter().copied().filter(|unit| unit.code.len() == 3);
+        match edition {
+            V63 => current.clear(),
+            _ if current.is_empty() => {}
+            V34 => current.extend(districts.flat_map(|district| self.convert(district, V34))),
+            Unspecified => current.extend(districts),
+        }
+        current.sort_by_key(|unit| (unit.edition != V34, unit.code));
+        current.dedup();
+
+        let former = if edition == V34 { Vec::new() } else { former };
+        [current, former].into_iter().find(|units| units.len() > 1).unwrap_or_default()
+    }
+
+    /// The communes that an address may mean if it misspells the name of its commune. If the address has a province, they are in that
+    /// province.
+    pub fn resembling(&self, text: &str) -> Vec<&'static Unit> {
+        let (rest, around) = match self.named(text, Unspecified, Written::Now) {
+            Some(found) => (found.rest, Some(found.unit)),
+            None => (text::nfc_trimmed(text).to_string(), None),
+        };
+        let name = parts(&rest, SplitAt::Kinds).pop().map_or("", |(_, name)| name);
+        self.nearest(name, |unit| unit.code.len() == 5 && around.is_none_or(|around| !around.is_apart(unit)))
+    }
 }
 
 /// Strips the names of this unit and of its enclosing units from the end of an address.
@@ -139,7 +160,7 @@ pub fn without(text: &str, unit: &Unit) -> String {
                 .into_iter()
                 .filter_map(|edition| province(part, edition))
                 .any(|it| contains(it, unit))
-            || only(part, |it| it.code.len() == 3 && !it.is_apart(unit)).is_some()
+            || Map::base().only(part, |it| it.code.len() == 3 && !it.is_apart(unit)).is_some()
     };
     for (begin, part) in parts(&text, SplitAt::Commas).into_iter().rev() {
         let part = part.trim_end_matches('.');
@@ -236,6 +257,7 @@ fn before(text: &str, end: usize) -> String {
 }
 
 fn in_parts(
+    map: &Map,
     text: &str,
     mut parts: Vec<(usize, &str)>,
     edition: UnitEdition,
@@ -247,7 +269,7 @@ fn in_parts(
     let (last, above) = names.split_last()?;
     let provinces: Vec<_> = [V34, V63].into_iter().filter_map(|edition| province(last, edition)).collect();
     let smallest = |provinces: &[&'static Unit], names: &[&str]| {
-        let within = SearchScope { provinces, edition, written };
+        let within = SearchScope { map, provinces, edition, written };
         within.smallest(names)
     };
     let (unit, taken) = match provinces.iter().copied().find(is_asked) {
@@ -264,6 +286,7 @@ fn in_parts(
 
 /// The scope of a name lookup. If the address has no province, `provinces` is empty and a name must be unique nationwide.
 struct SearchScope<'a> {
+    map: &'a Map,
     provinces: &'a [&'static Unit],
     edition: UnitEdition,
     written: Written,
@@ -301,7 +324,7 @@ impl SearchScope<'_> {
 
     /// Whether the name of a commune is also that of a former district which reaches beyond it.
     fn may_mean_district(&self, name: &str, commune: &Unit) -> bool {
-        let districts = called(name, |unit| unit.code.len() == 3 && self.holds(unit, true));
+        let districts = self.map.called(name, |unit| unit.code.len() == 3 && self.holds(unit, true));
         districts.into_iter().any(|(district, _)| !contains(commune, district))
     }
 
@@ -311,16 +334,18 @@ impl SearchScope<'_> {
 
     fn district(&self, name: &str) -> Option<&'static Unit> {
         let of = |by_ground: bool| {
-            only(name, |unit| unit.code.len() == 3 && self.is_asked(unit) && self.holds(unit, by_ground))
+            self.map
+                .only(name, |unit| unit.code.len() == 3 && self.is_asked(unit) && self.holds(unit, by_ground))
         };
         of(false).or_else(|| of(true)).map(|(unit, _)| unit)
     }
 
     /// Finds a commune by name within a district. Some addresses combine a current commune with its former district.
     fn in_district(&self, name: &str, district: &'static Unit) -> Option<&'static Unit> {
-        let before = only(name, |unit| unit.edition == district.edition && unit.parent_code == district.code);
+        let before =
+            self.map.only(name, |unit| unit.edition == district.edition && unit.parent_code == district.code);
         let now = || {
-            only(name, |unit| {
+            self.map.only(name, |unit| {
                 let overlaps = || !district.is_apart(unit);
                 unit.edition == V34 && self.is_asked(unit) && unit.code.len() == 5 && overlaps()
             })
@@ -332,7 +357,11 @@ impl SearchScope<'_> {
         let of = |edition: UnitEdition, by_ground: bool| {
             let is_here =
                 |unit: &Unit| unit.code.len() == 5 && unit.edition == edition && self.holds(unit, by_ground);
-            if self.edition == Unspecified || self.edition == edition { only(name, is_here) } else { None }
+            if self.edition == Unspecified || self.edition == edition {
+                self.map.only(name, is_here)
+            } else {
+                None
+            }
         };
         let was_a_town = kind_of(name).0 == "Thị trấn ";
         match (of(V34, false), of(V63, false)) {
@@ -355,7 +384,9 @@ impl SearchScope<'_> {
     fn is_certain(&self, name: &str, now: &Unit) -> bool {
         !self.provinces.is_empty()
             || self.written == Written::Now
-            || called(name, |unit| unit.edition == V63 && unit.code.len() == 5)
+            || self
+                .map
+                .called(name, |unit| unit.edition == V63 && unit.code.len() == 5)
                 .into_iter()
                 .all(|(before, _)| !now.is_apart(before))
     }

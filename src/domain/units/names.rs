@@ -1,26 +1,30 @@
 //! Looks up administrative units by name. A name may start with the *kind* of unit, such as "phường" (ward), and may use an
 //! abbreviation or an alternative spelling.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use dancu_proto::registry::MatchStrength;
 use dancu_proto::registry::UnitEdition::{self, Unspecified, V34, V63};
 
-use super::{Coverage, Unit, all};
+use super::{Coverage, Map, Unit, all};
 use crate::matching::strength;
 use crate::text;
 
 /// Maps each current or former name, without its kind, case and diacritics, to the units that have it and their full names.
-static BY_NAME: LazyLock<HashMap<String, Vec<(&Unit, &str)>>> = LazyLock::new(|| {
-    let mut names: HashMap<String, Vec<(&Unit, &str)>> = HashMap::new();
-    for unit in all() {
+pub(super) type NameIndex = BTreeMap<String, Vec<(&'static Unit, &'static str)>>;
+
+static BY_NAME: LazyLock<NameIndex> = LazyLock::new(|| index_by_name(all().iter()));
+
+pub(super) fn index_by_name(units: impl Iterator<Item = &'static Unit>) -> NameIndex {
+    let mut names = NameIndex::new();
+    for unit in units {
         for name in unit.names() {
             names.entry(text::folded(kind_of(name).1)).or_default().push((unit, name));
         }
     }
     names
-});
+}
 
 /// Kinds of units, abbreviated and in full. A kind comes before any that is a prefix of it.
 pub(super) const KINDS: [(&str, &str); 18] = [
@@ -70,16 +74,15 @@ pub fn province(name: &str, edition: UnitEdition) -> Option<&'static Unit> {
     let other = OTHER_NAMES.iter().find(|(other, _)| *other == folded).map(|(_, name)| *name);
     let of = |unit: &Unit| unit.parent_code.is_empty() && unit.edition == edition;
     match other {
-        Some(other) if fits(kind_of(&name).0, 2) => only(other, of),
-        _ => only(&name, of),
+        Some(other) if fits(kind_of(&name).0, 2) => Map::base().only(other, of),
+        _ => Map::base().only(&name, of),
     }
     .map(|(unit, _)| unit)
 }
 
 /// The units of an edition with this name, with or without its kind.
 pub fn all_named(name: &str, edition: UnitEdition) -> Vec<&'static Unit> {
-    let found = called(name, |unit| unit.edition == edition);
-    found.into_iter().filter(|(_, same_kind)| *same_kind).map(|(unit, _)| unit).collect()
+    Map::base().all_named(name, edition)
 }
 
 /// Whether `name` matches the unit name `unit`, with or without its kind. Diacritics are significant if `name` has any.
@@ -94,55 +97,85 @@ pub(super) fn contains(province: &Unit, unit: &Unit) -> bool {
     province.coverage_of(unit) == Coverage::Covers
 }
 
-/// The only unit with this name that passes the filter `of`, and whether its kind matches. A unit whose kind matches takes
-/// precedence over the others.
-pub(super) fn only(name: &str, of: impl Fn(&Unit) -> bool) -> Option<(&'static Unit, bool)> {
-    let found = called(name, of);
-    let mut same_kind = found.iter().filter(|(_, same_kind)| *same_kind);
-    match (same_kind.next(), same_kind.next(), &found[..]) {
-        (Some(one), None, _) => Some(*one),
-        (None, _, [one]) => Some(*one),
-        _ => None,
+impl Map {
+    /// Like [`all_named`].
+    pub fn all_named(&self, name: &str, edition: UnitEdition) -> Vec<&'static Unit> {
+        let found = self.called(name, |unit| unit.edition == edition);
+        found.into_iter().filter(|(_, same_kind)| *same_kind).map(|(unit, _)| unit).collect()
     }
-}
 
-/// The units with this name that pass the filter `of`, and whether the kind of each matches. A different kind must be at the
-/// same administrative level. Diacritics are significant if the name has any.
-pub(super) fn called(name: &str, of: impl Fn(&Unit) -> bool) -> Vec<(&'static Unit, bool)> {
-    let (kind, name) = kind_of(name);
-    let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
-    let name = if is_number { name.trim_start_matches('0') } else { name };
-    let mut found: Vec<(&'static Unit, bool, Likeness)> = Vec::new();
-    let named = BY_NAME.get(&text::folded(name)).into_iter().flatten();
-    for (unit, whole) in named.filter(|(unit, _)| fits(kind, unit.code.len()) && of(unit)) {
-        let (own, bare) = kind_of(whole);
-        let same_kind = kind.is_empty() || own.is_empty() || kind == own;
-        let likeness = likeness(name, bare);
-        match found.last_mut().filter(|(last, ..)| last == unit) {
-            Some((_, same, like)) => (*same, *like) = (*same || same_kind, likeness.max(*like)),
-            None => found.push((*unit, same_kind, likeness)),
+    /// The units that have or had a folded name, each with its full name.
+    fn bearers<'a>(&'a self, folded: &str) -> impl Iterator<Item = (&'static Unit, &'static str)> + use<'a> {
+        let built_in = BY_NAME.get(folded).into_iter().flatten();
+        let unchanged = built_in.filter(|(unit, _)| self.amended(unit.edition, unit.code).is_none());
+        unchanged.chain(self.names.get(folded).into_iter().flatten()).copied()
+    }
+
+    /// The only unit with this name that passes the filter `of`, and whether its kind matches. A unit whose kind matches takes
+    /// precedence over the others.
+    pub(super) fn only(&self, name: &str, of: impl Fn(&Unit) -> bool) -> Option<(&'static Unit, bool)> {
+        let found = self.called(name, of);
+        let mut same_kind = found.iter().filter(|(_, same_kind)| *same_kind);
+        match (same_kind.next(), same_kind.next(), &found[..]) {
+            (Some(one), None, _) => Some(*one),
+            (None, _, [one]) => Some(*one),
+            _ => None,
         }
     }
-    let best = found.iter().map(|(.., likeness)| *likeness).max().unwrap_or(Likeness::Other);
-    found.retain(|(.., likeness)| *likeness == best && best != Likeness::Other);
-    found.into_iter().map(|(unit, same_kind, _)| (unit, same_kind)).collect()
-}
 
-/// The units that pass the filter `of` and whose names are closest to this one. Diacritics do not count, and the name may have one
-/// typing error for every four letters, at most two. Current units take precedence.
-pub(super) fn nearest(name: &str, of: impl Fn(&Unit) -> bool) -> Vec<&'static Unit> {
-    let name = text::folded(kind_of(name).1);
-    let most = (name.len() / 4).min(2);
-    let mut found: Vec<((usize, bool), &'static Unit)> = Vec::new();
-    for (known, units) in BY_NAME.iter().filter(|(known, _)| known.len().abs_diff(name.len()) <= most) {
-        let errors = edit_distance(name.as_bytes(), known.as_bytes());
-        let units = units.iter().map(|(unit, _)| *unit).filter(|unit| errors <= most && of(unit));
-        found.extend(units.map(|unit| ((errors, unit.edition != V34), unit)));
+    /// The units with this name that pass the filter `of`, and whether the kind of each matches. A different kind must be at the
+    /// same administrative level. Diacritics are significant if the name has any.
+    pub(super) fn called(&self, name: &str, of: impl Fn(&Unit) -> bool) -> Vec<(&'static Unit, bool)> {
+        let (kind, name) = kind_of(name);
+        let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
+        let name = if is_number { name.trim_start_matches('0') } else { name };
+        let mut found: Vec<(&'static Unit, bool, Likeness)> = Vec::new();
+        let named = self.bearers(&text::folded(name));
+        for (unit, whole) in named.filter(|(unit, _)| fits(kind, unit.code.len()) && of(unit)) {
+            let (own, bare) = kind_of(whole);
+            let same_kind = kind.is_empty() || own.is_empty() || kind == own;
+            let likeness = likeness(name, bare);
+            match found.last_mut().filter(|(last, ..)| *last == unit) {
+                Some((_, same, like)) => (*same, *like) = (*same || same_kind, likeness.max(*like)),
+                None => found.push((unit, same_kind, likeness)),
+            }
+        }
+        let best = found.iter().map(|(.., likeness)| *likeness).max().unwrap_or(Likeness::Other);
+        found.retain(|(.., likeness)| *likeness == best && best != Likeness::Other);
+        // A successor takes precedence over the abolished commune whose name it has.
+        let is_succeeded = |unit: &Unit| {
+            !unit.is_current()
+                && found
+                    .iter()
+                    .any(|(other, ..)| other.is_amended() && other.is_current() && !other.is_apart(unit))
+        };
+        found
+            .iter()
+            .filter(|(unit, ..)| !is_succeeded(unit))
+            .map(|(unit, same_kind, _)| (*unit, *same_kind))
+            .collect()
     }
-    found.sort_by_key(|(rank, unit)| (*rank, unit.code));
-    found.dedup();
-    let best = found.first().map(|(rank, _)| *rank);
-    found.into_iter().filter(|(rank, _)| Some(*rank) == best).map(|(_, unit)| unit).collect()
+
+    /// The units that pass the filter `of` and whose names are closest to this one. Diacritics do not count, and the name may have one
+    /// typing error for every four letters, at most two. Current units take precedence.
+    pub(super) fn nearest(&self, name: &str, of: impl Fn(&Unit) -> bool) -> Vec<&'static Unit> {
+        let name = text::folded(kind_of(name).1);
+        let most = (name.len() / 4).min(2);
+        let mut found: Vec<((usize, bool), &'static Unit)> = Vec::new();
+        for known in
+            BY_NAME.keys().chain(self.names.keys()).filter(|known| known.len().abs_diff(name.len()) <= most)
+        {
+            let errors = edit_distance(name.as_bytes(), known.as_bytes());
+            if errors <= most {
+                let units = self.bearers(known).map(|(unit, _)| unit).filter(|unit| of(unit));
+                found.extend(units.map(|unit| ((errors, unit.edition != V34), unit)));
+            }
+        }
+        found.sort_by_key(|(rank, unit)| (*rank, unit.code));
+        found.dedup();
+        let best = found.first().map(|(rank, _)| *rank);
+        found.into_iter().filter(|(rank, _)| Some(*rank) == best).map(|(_, unit)| unit).collect()
+    }
 }
 
 /// The Levenshtein distance.

@@ -144,6 +144,7 @@ fn unit(
         province_name,
         own: position(own.start)..position(own.end),
         other: other.into(),
+        ground: None,
     }
 }
 

@@ -6,6 +6,7 @@
 //!   their territory. For example, the territory Bắc Giang is reported as Bắc Giang in V63, and as part of Bắc Ninh in V34.
 //! * Some addresses specify only a V34 province that was merged from several V63 provinces. That V34 province is then their
 //!   territory, and is reported as such in both editions.
+//! * A commune that is not on the built-in list has the territory of its code's range, so counts do not depend on amendments.
 //! * If an address is unknown or abroad, its territory is `NONE`.
 //!
 //! The count for a V34 province is the sum of its V63 provinces, plus the people for whom only the V34 province is known.
@@ -16,8 +17,8 @@ use std::sync::LazyLock;
 use dancu_proto::registry::Address;
 use dancu_proto::registry::UnitEdition::{self, V34, V63};
 
-use super::address::{is_abroad, readings};
-use super::{Unit, all, convert, former};
+use super::address::is_abroad;
+use super::{Map, Unit, all, convert, former};
 
 /// A V63 province, or a V34 province if only that is known, or no province.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -96,7 +97,7 @@ impl Territories {
     /// Like [`Territory::of`], for an address in Viet Nam. An ambiguous code gets the territory that is correct for both of its
     /// meanings.
     fn find(&self, address: &Address) -> Territory {
-        match readings(address) {
+        match Map::base().readings(address) {
             [Some(one), Some(other)] => {
                 let (one, other) = (self.of_unit(one), self.of_unit(other));
                 let v34 = |of: Territory| self.provinces.get(of.index()).map(|[_, v34]| *v34);
@@ -107,7 +108,9 @@ impl Territories {
                 }
             }
             [Some(unit), None] | [None, Some(unit)] => self.of_unit(unit),
-            [None, None] => former::province(address).map_or(Territory::NONE, |unit| self.of_unit(unit)),
+            [None, None] => {
+                former::numbered_in(&address.unit_code).map_or(Territory::NONE, |unit| self.of_unit(unit))
+            }
         }
     }
 

@@ -221,7 +221,10 @@ impl<'n> Evidence<'n> {
             undecided: Vec::new(),
             has_number: None,
         };
-        for (claim, verdict) in claims.iter().zip(matching::verify(held, claims)) {
+        let weakest = &|_| dancu_proto::registry::MatchStrength::Canonical;
+        let verifier =
+            matching::Verifier { weakest, level: dancu_domain::level::HIGHEST, map: dancu_ui::places::map() };
+        for (claim, verdict) in claims.iter().zip(verifier.verify(held, claims, None)) {
             use Attribute as A;
             if verdict.verdict() == Verdict::NotAvailable {
                 evidence.undecided.push(claim.attribute());

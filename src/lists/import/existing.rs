@@ -11,9 +11,8 @@
 
 use dancu_client::{Client, ClientError};
 use dancu_domain::command::{describes, may_be_one};
-use dancu_domain::consistency::{is_one_home, is_recoded};
 use dancu_domain::date;
-use dancu_domain::units::{self, ADDRESS_FIELDS, Coverage, covers};
+use dancu_domain::units::{self, ADDRESS_FIELDS, Relation};
 use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::person_key::Key;
@@ -24,6 +23,7 @@ use dancu_proto::registry::{
     PatchPerson, Person, PersonKey, PersonResult, ReadOptions, Rejection, Write,
 };
 use dancu_ui::json::{self, Fields as _, fields};
+use dancu_ui::places;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::{Map, Value, json};
 use tonic::Code;
@@ -250,14 +250,16 @@ fn more_precise(field: &str, held: &Value, stated: &Value) -> Value {
 fn more_precise_address(held: &Value, stated: &Value) -> Option<Value> {
     let read = |value: &Value| json::read_value::<Address>(value).ok();
     let (known, new) = (read(held)?, read(stated)?);
-    let is_larger = new.unit_code.len() < known.unit_code.len();
-    if is_larger && covers(&new, &known) == Coverage::Covers {
+    let map = places::map();
+    let relation = map.compare(&known, &new);
+    let is_covered = matches!(relation, Relation::Within | Relation::Same);
+    if is_covered && new.unit_code.len() < known.unit_code.len() {
         return Some(held.clone());
     }
 
     // A former commune that lies wholly in the current one says more than that.
-    let is_successor = is_recoded(&known, &new);
-    if is_successor && covers(&new, &known) == Coverage::Covers && is_one_home(&known, &new) {
+    let is_successor = map.is_recoded(&known, &new);
+    if is_successor && is_covered && map.is_one_home(&known, &new) {
         let mut both = held.clone();
         if new.detail.len() > known.detail.len() {
             both["detail"] = new.detail.into();
@@ -265,11 +267,17 @@ fn more_precise_address(held: &Value, stated: &Value) -> Option<Value> {
         return Some(both);
     }
 
-    let is_there = is_successor || covers(&known, &new) == Coverage::Covers;
+    // An outdated list has the commune that the recorded one succeeds.
+    if map.is_recoded(&new, &known) && new.unit_edition == known.unit_edition && map.is_one_home(&known, &new)
+    {
+        return Some(held.clone());
+    }
+
+    let is_there = is_successor || matches!(relation, Relation::Contains | Relation::Same);
     if !new.detail.is_empty() || known.detail.is_empty() || !is_there {
         return None;
     }
-    let unit = units::find(new.unit_edition(), &new.unit_code)?;
+    let unit = map.find(new.unit_edition(), &new.unit_code)?;
     let mut both = stated.clone();
     both["detail"] = units::without(&known.detail, unit).into();
     Some(both)

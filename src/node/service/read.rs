@@ -124,7 +124,7 @@ impl AuthorizedView {
     ) -> Result<Self, Status> {
         Self::licensed(reading, access_record, uncounted, |view, fault| match asker {
             Some(asker) => permissions(view, asker, fault),
-            None => Ok(Permissions::everything()),
+            None => Ok(view.policies().unrestricted()),
         })
     }
 
@@ -139,7 +139,7 @@ impl AuthorizedView {
         uncounted: Arc<Uncounted>,
     ) -> Result<Self, Status> {
         Self::licensed(reading, access_record, uncounted, |view, _| {
-            let Some(asker) = asker else { return Ok(Permissions::everything()) };
+            let Some(asker) = asker else { return Ok(view.policies().unrestricted()) };
             let permissions = view.policies().covering(&asker.agency_id, asker, now_ms());
             permissions.map_err(|refused| status::rejected_at(&refused, view.revision()))
         })

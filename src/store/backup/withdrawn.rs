@@ -22,7 +22,7 @@
 //!   as revoked, for example because its holder has lost the nationality or received a newer card.
 //! - A [`Restriction`] on a person, such as a death or a locked eID account.
 //! - The protection of a person who was added after the target. No record remains that could carry it.
-//! - Any other edit to an agency, procedure, policy or feed, including one that adds a restriction such as `require_living`.
+//! - Any other edit to an agency, procedure, policy, amendment or feed, including one that adds a restriction such as `require_living`.
 //!
 //! All other changes to records are only counted.
 //!
@@ -486,5 +486,10 @@ fn described(policies: &Policies) -> BTreeSet<(String, Vec<u8>)> {
     let feed = |feed: &Feed| (format!("feed {}", feed.name), feed.encode_to_vec());
     let all = policies.agencies().map(agency).chain(policies.procedures().into_iter().map(procedure));
     let issuers = policies.issuers().map(|it| (format!("issuer {}", it.name), it.encode_to_vec()));
-    all.chain(issuers).chain(policies.policies().map(policy)).chain(policies.feeds().map(feed)).collect()
+    let amendments = policies.amendments().map(|it| (format!("amendment {}", it.id), it.encode_to_vec()));
+    all.chain(issuers)
+        .chain(amendments)
+        .chain(policies.policies().map(policy))
+        .chain(policies.feeds().map(feed))
+        .collect()
 }

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use dancu_domain::policy::{is_sensitive, is_sensitive_attribute};
 use dancu_proto::registry::{
-    AccessPolicy, Agency, AgencyOfficer, Attribute, CredentialType, LegalBasis, MatchStrength, Operation,
-    PersonField, Procedure, TokenIssuer, VerifyPermission,
+    AccessPolicy, Agency, AgencyOfficer, Amendment, Attribute, CommuneChange, CredentialType, LegalBasis,
+    MatchStrength, Operation, PersonField, Procedure, TokenIssuer, VerifyPermission,
 };
 use dancu_runtime::id_token;
 use serde::Deserialize;
@@ -33,6 +33,8 @@ pub struct File {
     agency: Vec<FileAgency>,
     #[serde(default)]
     issuer: Vec<FileIssuer>,
+    #[serde(default)]
+    amendment: Vec<FileAmendment>,
 }
 
 impl File {
@@ -67,7 +69,30 @@ impl File {
         self.issuer.iter().cloned().map(issuer).collect()
     }
 
-    /// Converts the file to API messages.
+    /// The amendments of the file.
+    ///
+    /// # Errors
+    /// If a date is malformed.
+    pub fn amendments(&self) -> Result<Vec<Amendment>, Failure> {
+        let amendment = |it: &FileAmendment| {
+            // TOML has dates of its own, so the quotes are optional.
+            let since = it.since.as_datetime().map(ToString::to_string);
+            let since = since.as_deref().or(it.since.as_str()).unwrap_or_default();
+            let malformed =
+                |_| Failure::Input(format!("amendment {}: since must be a date such as 2026-07-01", it.id));
+            let change =
+                |FileCommune { code, name, predecessors }| CommuneChange { code, name, predecessors };
+            Ok(Amendment {
+                id: it.id.clone(),
+                since: Some(since.parse().map_err(malformed)?),
+                communes: it.communes.iter().cloned().map(change).collect(),
+                withdrawn: it.withdrawn,
+            })
+        };
+        self.amendment.iter().map(amendment).collect()
+    }
+
+    /// Converts the rest of the file to API messages.
     ///
     /// # Errors
     /// If the file contains an unknown enum value.
@@ -110,6 +135,7 @@ impl File {
             policies: a.policies,
             provinces: a.provinces,
             communes: a.communes,
+            predecessors: a.predecessors,
             open_requests: a.open_requests,
             calls_per_day: a.calls_per_day,
             guesses_per_person: a.guesses_per_person,
@@ -190,6 +216,8 @@ struct FileAgency {
     #[serde(default)]
     communes: Vec<String>,
     #[serde(default)]
+    predecessors: Vec<String>,
+    #[serde(default)]
     open_requests: u32,
     #[serde(default)]
     calls_per_day: u64,
@@ -222,6 +250,25 @@ struct FileIssuer {
     audience: String,
     gateway: String,
     keys: Option<PathBuf>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileAmendment {
+    id: String,
+    since: toml::Value,
+    communes: Vec<FileCommune>,
+    #[serde(default)]
+    withdrawn: bool,
+}
+
+#[derive(Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileCommune {
+    code: String,
+    name: String,
+    #[serde(default)]
+    predecessors: Vec<String>,
 }
 
 /// The items of a file, as API messages.

@@ -1,12 +1,13 @@
 //! Formats the output of `dancu policy show`. The command can list the agencies, policies and administrative procedures, as JSON
 //! or as tables. It can also describe a single agency.
 
-use dancu_proto::registry::{AccessPolicy, Agency, ReadPoliciesResponse, TokenIssuer};
+use dancu_proto::registry::{AccessPolicy, Agency, Amendment, ReadPoliciesResponse, TokenIssuer};
 use serde_json::{Value, json};
 
 use super::file::{agency_json, issuer_json, policy_json, procedure_json};
 use super::words;
 use crate::audit::Names;
+use crate::json::whole;
 use crate::language::{localize, tr};
 use crate::m;
 use crate::output::wrapped_table;
@@ -48,6 +49,7 @@ pub fn all_json(all: &ReadPoliciesResponse) -> Value {
         "agencies": all.agencies.iter().map(agency_json).collect::<Vec<_>>(),
         "policies": all.policies.iter().map(policy_json).collect::<Vec<_>>(),
         "issuers": all.issuers.iter().map(issuer_json).collect::<Vec<_>>(),
+        "amendments": all.amendments.iter().map(whole).collect::<Vec<_>>(),
         "procedures": all.procedures.iter().map(procedure_json).collect::<Vec<_>>(),
     })
 }
@@ -89,5 +91,15 @@ pub fn all_text(all: &ReadPoliciesResponse) -> String {
         format!("issuer {}: {}, console {}, keys: {}\n", it.name, it.url, it.gateway, it.keys.len())
     };
     let issuers: String = all.issuers.iter().map(issuer).collect();
-    format!("{agencies}\n\n{policies}\n\n{issuers}{procedures} procedures: \"dancu procedures\" lists them")
+    let amendment = |it: &Amendment| {
+        let state =
+            if it.withdrawn { format!(", {}", tr(m::POLICY_AMENDMENT_WITHDRAWN)) } else { String::new() };
+        let changes: String =
+            words::amendment(it, &all.amendments).iter().map(|line| format!("  {line}\n")).collect();
+        format!("amendment {}: {}{state}\n{changes}", it.id, it.since.unwrap_or_default())
+    };
+    let amendments: String = all.amendments.iter().map(amendment).collect();
+    format!(
+        "{agencies}\n\n{policies}\n\n{issuers}{amendments}{procedures} procedures: \"dancu procedures\" lists them"
+    )
 }

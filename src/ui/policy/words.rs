@@ -1,9 +1,10 @@
 //! Describes an agency's permissions in human-readable form, for `dancu policy show` and the console.
 
 use dancu_domain::policy::{budget, officers};
-use dancu_domain::units;
+use dancu_domain::units::Map;
 use dancu_proto::registry::{
-    AccessPolicy, Agency, LegalBasis, MatchStrength, Operation, PersonField, UnitEdition, VerifyPermission,
+    AccessPolicy, Agency, Amendment, CommuneChange, LegalBasis, MatchStrength, Operation, PersonField,
+    UnitEdition, VerifyPermission,
 };
 
 use super::file::{ALL, fields, permissions};
@@ -37,6 +38,7 @@ pub fn limits(agency: &Agency) -> Vec<Line> {
     lines([
         (m::POLICY_PROVINCES, provinces),
         (m::POLICY_COMMUNES, self::provinces(&agency.communes)),
+        (m::POLICY_PREDECESSORS, agency.predecessors.join(", ")),
         (m::POLICY_CALLS_PER_DAY, calls),
         (m::POLICY_GUESSES, guesses),
         (m::POLICY_ISSUER, agency.issuer.clone()),
@@ -52,10 +54,40 @@ pub fn limits(agency: &Agency) -> Vec<Line> {
     ])
 }
 
+/// Describes each change of an amendment. `others` are the other amendments, which give its predecessors their names.
+pub fn amendment(amendment: &Amendment, others: &[Amendment]) -> Vec<String> {
+    let order = |it: &Amendment| (it.since.map(|day| (day.year, day.month, day.day)), it.id.clone());
+    let map = Map::of(others.iter().filter(|other| order(other) < order(amendment)));
+    let named =
+        |code: &String| map.commune(code).map_or_else(|| code.clone(), |it| format!("{} ({code})", it.name));
+    let predecessor = |code: &String| {
+        let successors = amendment.communes.iter().filter(|it| it.predecessors.contains(code));
+        if successors.count() > 1 {
+            localize(m::PolicyCommunePart { commune: named(code) })
+        } else {
+            named(code)
+        }
+    };
+
+    let describe = |change: &CommuneChange| {
+        if change.predecessors.iter().all(|code| *code == change.code) {
+            return localize(m::PolicyCommuneRenamed { before: named(&change.code), after: &change.name });
+        }
+        let before: Vec<_> = change.predecessors.iter().map(predecessor).collect();
+        localize(m::PolicyCommuneFormed {
+            before: before.join(", "),
+            after: format!("{} ({})", change.name, change.code),
+        })
+    };
+    amendment.communes.iter().map(describe).collect()
+}
+
 /// Formats the codes of provinces or communes as a list of names.
 pub fn provinces(codes: &[String]) -> String {
     let name = |code: &String| {
-        units::find(UnitEdition::V34, code).map_or_else(|| code.clone(), |unit| unit.name.to_owned())
+        crate::places::map()
+            .find(UnitEdition::V34, code)
+            .map_or_else(|| code.clone(), |unit| unit.name.to_owned())
     };
     list(codes.iter().map(name), ", ")
 }

@@ -41,10 +41,11 @@ use tonic::transport::Channel;
 use crate::cluster::roles::{Method, call, expected, methods, reason};
 
 /// Methods without personal data, which every agency may call.
-const OF_NOBODY: [&str; 9] = [
+const OF_NOBODY: [&str; 10] = [
     "Verification/VerifyReceipt",
     "AdminUnits/GetUnit",
     "AdminUnits/ConvertUnit",
+    "AdminUnits/ListAmendments",
     "UinManagement/CheckUinStructure",
     "DataAccess/ListAttributeSets",
     "Office/DescribeCaller",
@@ -176,7 +177,7 @@ fn messages(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
 fn messages_of_communes(uid: u64, context: &RequestContext) -> Vec<(&'static str, Bytes)> {
     let (context, key) = (|| Some(context.clone()), || Some(api::by_uid(uid)));
     vec![
-        ("Office/CountActs", CountActsRequest { context: context(), year: 2026 }.encode_to_vec().into()),
+        ("Office/CountActs", CountActsRequest { context: context(), year: 2026, ..Default::default() }.encode_to_vec().into()),
         ("Office/ListActs", ListActsRequest { context: context(), ..Default::default() }.encode_to_vec().into()),
         ("Residents/ListResidents", ListResidentsRequest { context: context(), commune_code: "00004".to_owned(), ..Default::default() }.encode_to_vec().into()),
         ("ChangeRequests/SubmitChangeRequest", SubmitChangeRequestRequest { context: context(), key: key(), fields: vec![PersonField::BirthName.into()], evidence: "a passport".to_owned(), ..Default::default() }.encode_to_vec().into()),

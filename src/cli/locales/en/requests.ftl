@@ -45,3 +45,5 @@ help-book-kind = The kind of act [default: all that were recorded today]
 help-book-year = The year of the book [default: this year]
 book-total = entries: { $count }
 stats-divided-communes = People whose address is in a former commune that was divided are not counted. The list of residents has them.
+help-residents-uncertain = List only the people whose commune was divided, and who may live in another part of it
+help-book-office = The ID of a predecessor whose books your office keeps [default: your office]

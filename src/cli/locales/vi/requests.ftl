@@ -45,3 +45,5 @@ help-book-kind = Loại việc [mặc định: mọi việc đã ghi hôm nay]
 help-book-year = Năm của sổ [mặc định: năm nay]
 book-total = số việc: { $count }
 stats-divided-communes = Không tính người có địa chỉ ở xã cũ đã chia tách. Danh sách cư dân có những người này.
+help-residents-uncertain = Chỉ liệt kê người có địa chỉ ở xã, phường đã chia tách, có thể đang ở phần khác
+help-book-office = Mã của cơ quan tiền nhiệm mà cơ quan của bạn giữ sổ [mặc định: cơ quan của bạn]

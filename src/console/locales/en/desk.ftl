@@ -95,3 +95,5 @@ entry-parties-lost = This entry is from before the book kept names, and the hist
 entry-not-attested = The QR code does not cover this entry. It covers the following data, which is from the records as they are today.
 entry-issued = Printed on { $time }
 entry-renumber = Correct the number
+book-office = Office
+book-own-office = This office

@@ -95,3 +95,5 @@ entry-parties-lost = Việc này được ghi trước khi sổ lưu tên, và l
 entry-not-attested = Mã QR không xác nhận phần trích sổ này. Mã chỉ xác nhận các thông tin sau đây, lấy từ hồ sơ hiện tại.
 entry-issued = In lúc { $time }
 entry-renumber = Sửa số
+book-office = Cơ quan
+book-own-office = Cơ quan này

@@ -89,6 +89,8 @@ impl User {
         let described = client.describe_caller().await;
         *self.asked_at.lock() = Some(Instant::now());
         *self.office.lock() = Office::of(described?).map(Arc::new);
+        // After a failure, the earlier amendments stay in use.
+        dancu_ui::places::learn(&client).await.ok();
         Ok(())
     }
 
@@ -203,6 +205,11 @@ impl Context {
     pub fn commune(&self) -> String {
         let commune = self.office.as_ref().and_then(|office| office.commune());
         commune.map(|unit| format!("{}, {}", unit.name, unit.province_name)).unwrap_or_default()
+    }
+
+    /// The agencies whose register books the office has taken over.
+    pub fn predecessors(&self) -> &[String] {
+        self.office.as_ref().map_or(&[], |office| &office.agency.predecessors)
     }
 
     /// The client for calls in this context.

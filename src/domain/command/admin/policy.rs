@@ -56,6 +56,7 @@ pub(crate) fn put<V: View>(at: &CommandContext<'_, V>, put: &PutPolicyItem) -> S
 /// Applies several changes and deletions atomically.
 pub(crate) fn apply<V: View>(at: &CommandContext<'_, V>, asked: &ApplyPoliciesRequest) -> Step<V, Decision> {
     let policies = at.view.policies();
+    change::check_dates(asked, at.counters.time_ms)?;
     replace(at, change::with_token_keys(&policies, change::all(&policies, asked)?, at.origin.entropy)?)
 }
 
@@ -113,7 +114,7 @@ pub(crate) fn permissions<V: View>(
     licensed: bool,
 ) -> Step<V, Permissions> {
     if !licensed {
-        return Ok(Permissions::everything());
+        return Ok(view.policies().unrestricted());
     }
     let named = match context.legal_basis() {
         LegalBasis::Consent => consent(view, &context.consent_id)?,

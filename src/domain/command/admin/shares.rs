@@ -15,7 +15,6 @@ use crate::command::view::RowAccess as _;
 use crate::command::view::{Decision, Effect, Step, Stop, View};
 use crate::policy::Policies;
 use crate::policy::budget::{self, ShareKey};
-use crate::units;
 
 /// A node gets an agency's daily quota divided by this number.
 const QUOTA_DIVISOR: u64 = 4;
@@ -83,7 +82,8 @@ fn cost<V>(
 /// The number of new or changed records that were neither within the agency's reach nor at home in one of the provinces.
 fn outsiders<V>(at: &CommandContext<'_, V>, provinces: &[String], effects: &[Effect]) -> u64 {
     let is_outsider = |person: &Person| {
-        let mut homes = person.permanent_residence.iter().flat_map(units::communes_of);
+        let mut homes =
+            person.permanent_residence.iter().flat_map(|home| at.origin.permissions.map().communes_of(home));
         !at.origin.permissions.covers(person)
             && !homes.any(|home| provinces.iter().any(|own| own == home.province_code))
     };

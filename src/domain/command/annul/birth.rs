@@ -18,7 +18,7 @@ pub(crate) fn annul<'a, V: View>(people: &mut Drafts<'a, V>, annul: &'a AnnulBir
     let uid = people.find(annul.person.as_ref(), PERSON, PERSON)?;
     let acts = book::acts_of(people.view, uid)?;
     let may_annul = |act: &CivilAct| {
-        !people.stamp.origin.permissions.is_limited_to_units() || act.agency_id == book::office(people.stamp)
+        !people.stamp.origin.permissions.is_limited_to_units() || book::keeps(people.stamp, &act.agency_id)
     };
     let is_its = |act: &&CivilAct| act.kind() == WriteKind::Birth && first_uid(act) == uid && may_annul(act);
     let Some(birth) = acts.iter().find(is_its) else {

@@ -16,7 +16,6 @@ use crate::command::rules::{checks, chronology, parties, protected_fields, spous
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::links::{link, linked, relation, remove};
 use crate::command::view::{Step, Stop, View};
-use crate::consistency::exists_today;
 use crate::law::WOMAN_MARRIES;
 use crate::level::VERSION_7;
 use crate::{date, facts, units};
@@ -151,7 +150,7 @@ pub(crate) fn check_date<V: View>(
 fn raise_warnings<V: View>(people: &mut Drafts<'_, V>, child: u64, born: &PartialDate) -> Step<V> {
     let today = date::day_of(people.stamp.counters.time_ms);
     let home = people.get(child).permanent_residence.as_ref();
-    if home.is_some_and(|home| !exists_today(home, &today)) {
+    if home.is_some_and(|home| !people.map().exists_today(home, &today)) {
         people.doubts.push((Doubt::FormerUnit, "birth.child.permanent_residence"));
     }
     for kind in [RelationKind::Mother, RelationKind::Father] {

@@ -29,11 +29,11 @@ use crate::command::rules::household::members;
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::links::{is_link, relation};
 use crate::command::view::{Step, View};
-use crate::consistency::is_same_home;
 use crate::date::day_in_viet_nam;
 use crate::facts;
 use crate::law::ADULT;
 use crate::matching::{STATELESS, VIETNAMESE};
+use crate::units::Map;
 
 /// What the registry knows about one parent of a child.
 #[derive(Clone, Copy)]
@@ -184,7 +184,8 @@ pub(crate) fn residence<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V
         && (file.is_empty() || may_read(people, &[F::ResidenceFileNo]));
     let is_minor = younger(child, ADULT, &day_in_viet_nam(people.stamp.counters.time_ms));
     let is_permitted = |home: &&Address| people.stamp.origin.permissions.covers_address(home);
-    let Some(home) = common_home(&carers).filter(is_permitted).filter(|_| is_readable && is_minor).cloned()
+    let Some(home) =
+        common_home(people.map(), &carers).filter(is_permitted).filter(|_| is_readable && is_minor).cloned()
     else {
         people.doubts.push((Doubt::NoResidence, "birth.child.permanent_residence"));
         return Ok(());
@@ -204,9 +205,10 @@ pub(crate) fn residence<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Step<V
 }
 
 /// The permanent residence that all of these parents share.
-fn common_home<'a>(parents: &[&'a Person]) -> Option<&'a Address> {
+fn common_home<'a>(map: &'static Map, parents: &[&'a Person]) -> Option<&'a Address> {
     let home = parents.first()?.permanent_residence.as_ref()?;
-    let lives_there = |it: &&Person| it.permanent_residence.as_ref().is_some_and(|it| is_same_home(it, home));
+    let lives_there =
+        |it: &&Person| it.permanent_residence.as_ref().is_some_and(|it| map.is_same_home(it, home));
     parents.iter().all(lives_there).then_some(home)
 }
 

@@ -29,12 +29,14 @@ use super::stay;
 use crate::command::rules::act::{self, Act, Likeness};
 use crate::command::rules::chronology::precedes_death;
 use crate::command::rules::household::{PreviousHead, has_head, members, update_roles};
+use crate::command::rules::places;
 use crate::command::rules::{checks, observation};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
-use crate::consistency::{exists_today, is_one_home, is_same_home};
+use crate::consistency::is_same_home;
 use crate::date::{day_in_viet_nam, day_of, surely_before};
 use crate::facts::{self, homes};
+use crate::units::Map;
 
 const HOME: FactKind = FactKind::PermanentResidence;
 const FILE: &str = "move.residence_file_no";
@@ -62,11 +64,26 @@ pub(crate) fn movers<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
 
 /// Records a move.
 pub(crate) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step<V> {
-    let (movers, counters) = (movers(people, change)?, people.stamp.counters);
-    let today = day_of(counters.time_ms);
-    if change.to.as_ref().is_some_and(|to| !exists_today(to, &today)) {
+    let (movers, map) = (movers(people, change)?, people.map());
+    let today = day_of(people.stamp.counters.time_ms);
+    if change.to.as_ref().is_some_and(|to| !map.exists_today(to, &today)) {
         people.doubts.push((Doubt::FormerUnit, "move.to"));
     }
+    if map.is_base() {
+        return record(people, change, movers);
+    }
+
+    let mut aligned = change.clone();
+    let refinements: Vec<_> =
+        movers.iter().filter_map(|(uid, _)| places::align_move(people, *uid, &mut aligned)).collect();
+    record(people, &aligned, movers.clone())?;
+    for (uid, _) in movers {
+        places::refine(people, uid, &refinements);
+    }
+    Ok(())
+}
+
+fn record<V: View>(people: &mut Drafts<'_, V>, change: &Move, movers: Vec<(u64, i32)>) -> Step<V> {
     if change.kind() != ResidenceKind::Permanent {
         return movers.into_iter().try_for_each(|(uid, _)| stay::record(people, uid, change));
     }
@@ -84,7 +101,7 @@ pub(crate) fn change<V: View>(people: &mut Drafts<'_, V>, change: &Move) -> Step
         if record_home(people, change, &origin, role)? && !before.is_dead() {
             present.push((origin, role));
         } else if people.get(uid).permanent_residence != before.permanent_residence {
-            follow_with_current_residence(people.edit(uid), &before);
+            follow_with_current_residence(people.map(), people.edit(uid), &before);
         }
     }
     if present.is_empty() { Ok(()) } else { update_households(people, change, &present) }
@@ -193,9 +210,9 @@ pub(crate) fn note_earlier_fact<V: View>(people: &mut Drafts<'_, V>, uid: u64, f
 }
 
 /// Moves the current residence along with the permanent one, if they were one home.
-fn follow_with_current_residence(person: &mut Person, before: &Person) {
+fn follow_with_current_residence(map: &Map, person: &mut Person, before: &Person) {
     let homes = before.current_residence.as_ref().zip(before.permanent_residence.as_ref());
-    if homes.is_some_and(|(current, permanent)| is_one_home(current, permanent)) {
+    if homes.is_some_and(|(current, permanent)| map.is_one_home(current, permanent)) {
         person.current_residence.clone_from(&person.permanent_residence);
     }
 }
@@ -251,12 +268,12 @@ fn update_households<V: View>(
 ) -> Step<V> {
     let (to, file) = (change.to.clone().unwrap_or_default(), &change.residence_file_no);
     let moving: BTreeSet<u64> = movers.iter().map(|(it, _)| it.uid).collect();
-    let mut new_head = None;
+    let (map, mut new_head) = (people.map(), None);
     for (before, role) in movers {
         let uid = before.uid;
         let has_left = |member: &u64| !moving.contains(member);
         let splits = members(people, &before.residence_file_no)?.iter().any(has_left);
-        let is_home = |home: &Option<Address>| home.as_ref().is_some_and(|home| is_one_home(home, &to));
+        let is_home = |home: &Option<Address>| home.as_ref().is_some_and(|home| map.is_one_home(home, &to));
         let stays_in = file.is_empty() && (!splits || is_home(&before.permanent_residence));
         let was_head = before.household_role() == HouseholdRole::Head;
         if was_head && splits && !stays_in && before.residence_file_no != *file {
@@ -268,7 +285,7 @@ fn update_households<V: View>(
         let person = people.edit(uid);
 
         person.permanent_residence = Some(to.clone());
-        follow_with_current_residence(person, before);
+        follow_with_current_residence(map, person, before);
         (person.residence_file_no, person.household_role) = if stays_in {
             (before.residence_file_no.clone(), before.household_role)
         } else {
@@ -286,7 +303,7 @@ fn update_households<V: View>(
         let member = people.record(uid)?.unwrap_or_default();
         // A comparison would reveal the address of a member whom the writer may not read.
         if !people.stamp.origin.permissions.covers(&member)
-            || member.permanent_residence.is_some_and(|home| !is_one_home(&home, &to))
+            || member.permanent_residence.is_some_and(|home| !map.is_one_home(&home, &to))
         {
             people.doubts.push((Doubt::HouseholdAddress, "move.to"));
             break;

@@ -11,10 +11,11 @@ use dancu_proto::registry::{
 use crate::command::rules::act::{self, Act, Likeness};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, View};
-use crate::consistency::{is_one_home, is_within_term, overlap};
+use crate::consistency::{is_within_term, overlap};
 use crate::date::{day_in_viet_nam, day_of, surely_before};
 use crate::facts::{self, stays};
 use crate::policy::Permissions;
+use crate::units::Map;
 
 const STAY: FactKind = FactKind::TemporaryResidence;
 
@@ -129,7 +130,8 @@ fn add<V: View>(
     // Another document that adds no day may have been meant to shorten the stay.
     let is_surprising = match &old {
         Some(old) => {
-            !is_same_stay(old, &stay) || (is_documented && (is_renewal || is_another_period(old, &stay)))
+            !is_same_stay(people.map(), old, &stay)
+                || (is_documented && (is_renewal || is_another_period(old, &stay)))
         }
         None => is_documented || renewed.is_some_and(|it| joined(&it, stay.clone(), &today) == it),
     };
@@ -176,7 +178,7 @@ fn exceeds_term(
 fn renews<V: View>(people: &Drafts<'_, V>, old: &TemporaryResidence, new: &TemporaryResidence) -> bool {
     let today = day_of(people.stamp.counters.time_ms);
     let begins_earlier = new.since.zip(old.since).is_some_and(|(new, old)| surely_before(&new, &old));
-    is_same_stay(old, new)
+    is_same_stay(people.map(), old, new)
         && is_another_period(old, new)
         && (!act::has_document(people) || (!begins_earlier && joined(old, new.clone(), &today) != *old))
 }
@@ -192,7 +194,7 @@ fn check_loss<V: View>(
         return act::check_displacement(people, uid, act, all, &facts::new(STAY, stay.since)).map(drop);
     };
     let (old, today) = (registered(held), day_of(people.stamp.counters.time_ms));
-    let keeps_days = is_same_stay(&old, stay) && joined(&old, stay.clone(), &today) == *stay;
+    let keeps_days = is_same_stay(people.map(), &old, stay) && joined(&old, stay.clone(), &today) == *stay;
     if keeps_days { Ok(()) } else { act::may_correct(people, held.recorded.as_ref()) }
 }
 
@@ -213,7 +215,7 @@ fn compare<V: View>(
     let (period, today) = (period?, day_of(people.stamp.counters.time_ms));
     // A stay that another one has displaced cannot be extended by a move without a date.
     let since = new.since.or((period.until != facts::term(held)).then_some(today));
-    Some(if is_same_stay(&period, &TemporaryResidence { since, ..new.clone() }) {
+    Some(if is_same_stay(people.map(), &period, &TemporaryResidence { since, ..new.clone() }) {
         Likeness::Adjoining
     } else if new.since.is_some() && new.since == held.since {
         Likeness::Related
@@ -223,10 +225,11 @@ fn compare<V: View>(
 }
 
 /// Whether two stays overlap, at one address.
-fn is_same_stay(held: &TemporaryResidence, new: &TemporaryResidence) -> bool {
+fn is_same_stay(map: &Map, held: &TemporaryResidence, new: &TemporaryResidence) -> bool {
     let homes = held.address.as_ref().zip(new.address.as_ref());
-    homes.is_some_and(|(held, new)| held.detail.is_empty() == new.detail.is_empty() && is_one_home(held, new))
-        && overlap(held, new)
+    homes.is_some_and(|(held, new)| {
+        held.detail.is_empty() == new.detail.is_empty() && map.is_one_home(held, new)
+    }) && overlap(held, new)
 }
 
 /// Whether a stay differs from the recorded one in both dates, as a renewal does. A change of one date is a correction.

@@ -7,7 +7,7 @@ use dancu_proto::registry::{
 };
 use dancu_proto::store::PersonRow;
 
-use crate::command::rules::{act, aliases, couple, listed, protected_fields};
+use crate::command::rules::{act, aliases, couple, listed, places, protected_fields};
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::is_same_home;
@@ -19,11 +19,15 @@ pub(crate) fn update<V: View>(people: &mut Drafts<'_, V>, update: &UpdatePerson)
     let uid = people.name(update.key.as_ref(), "key", "person")?;
     expect_revision(people.get(uid), update.expected_record_revision)?;
     let before = people.row(uid);
+    *people.edit(uid) = update.person.clone().unwrap_or_default();
+    let refinements = places::align_update(people, uid);
+
     let record = people.edit(uid);
-    *record = update.person.clone().unwrap_or_default();
     settle_move_date(before.as_deref(), record);
     keep(before.as_deref(), record, true)?;
-    follow_up(people, uid)
+    follow_up(people, uid)?;
+    places::refine(people, uid, &refinements);
+    Ok(())
 }
 
 /// Replaces the fields that the mask names.
@@ -31,9 +35,11 @@ pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
     let uid = people.name(patch.key.as_ref(), "key", "person")?;
     expect_revision(people.get(uid), patch.expected_record_revision)?;
     let before = people.row(uid);
-    let record = people.edit(uid);
     let paths = patch.update_mask.as_ref().map_or(&[][..], |mask| &mask.paths);
-    patch::apply(record, patch.person.as_ref().unwrap_or(&Person::default()), paths);
+    patch::apply(people.edit(uid), patch.person.as_ref().unwrap_or(&Person::default()), paths);
+    let refinements = places::align_update(people, uid);
+
+    let record = people.edit(uid);
     if !paths.iter().any(|path| path == RESIDENCE_SINCE) {
         settle_move_date(before.as_deref(), record);
     }
@@ -41,7 +47,9 @@ pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
     if people.stamp.origin.context.from_list && people.has_current_rules() {
         listed::check(people, uid)?;
     }
-    follow_up(people, uid)
+    follow_up(people, uid)?;
+    places::refine(people, uid, &refinements);
+    Ok(())
 }
 
 /// Applies the consequences of a replaced value: a person whose permanent residence is removed leaves the household, and a corrected

@@ -101,9 +101,7 @@ pub(crate) fn identify<V: View>(
 
 /// Checks that a correction does not evade the approval of annulments. It can undo an act as they do.
 pub(crate) fn may_correct<V: View>(people: &Drafts<'_, V>, recorded: Option<&FactSource>) -> Step<V> {
-    if people.may_undo
-        || recorded.is_none_or(|it| it.revision == 0 || it.agency_id == people.stamp.origin.context.agency_id)
-    {
+    if people.may_undo || recorded.is_none_or(|it| it.revision == 0 || is_by_writer(people, it)) {
         return Ok(());
     }
     Stop::rejected(ErrorReason::ApprovalRequired, "", api::WRITE_NEEDS_APPROVAL)
@@ -160,7 +158,13 @@ pub(crate) fn is_documented_in<V: View>(people: &Drafts<'_, V>, fact: &Fact) -> 
 
 /// Whether the writer recorded a fact.
 pub(crate) fn is_own<V: View>(people: &Drafts<'_, V>, fact: &Fact) -> bool {
-    fact.recorded.as_ref().is_some_and(|it| it.agency_id == people.stamp.origin.context.agency_id)
+    fact.recorded.as_ref().is_some_and(|it| is_by_writer(people, it))
+}
+
+/// Whether a source is the writer, or an agency that the writer succeeds.
+pub(crate) fn is_by_writer<V: View>(people: &Drafts<'_, V>, source: &FactSource) -> bool {
+    let origin = &people.stamp.origin;
+    source.agency_id == origin.context.agency_id || origin.permissions.succeeds(&source.agency_id)
 }
 
 /// Stores the fact of an act among those of a drafted person, and returns its position. A fact that is there already gets the

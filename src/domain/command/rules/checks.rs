@@ -72,6 +72,7 @@ pub(crate) fn all<V: View>(people: &Drafts<'_, V>) -> Step<V> {
             revival(people, draft)?;
             first_documents(people, draft)?;
         }
+        super::places::check_codes(people, draft)?;
         check_issue_dates(people, draft)?;
         death(draft)?;
         links(people, draft)?;

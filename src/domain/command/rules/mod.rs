@@ -18,6 +18,7 @@ pub(crate) mod listed;
 pub(super) mod lost_update;
 pub(crate) mod observation;
 pub(super) mod parties;
+pub(crate) mod places;
 pub(super) mod plates;
 pub(super) mod protected_fields;
 pub(super) mod shared_key;

@@ -111,7 +111,7 @@ fn has_own_entry<V: View>(people: &Drafts<'_, V>, write: &Write, uid: u64) -> St
         return Ok(false);
     }
     let acts = book::acts_of(people.view, uid)?;
-    Ok(acts.iter().any(|act| act.agency_id == book::office(people.stamp) && kinds.contains(&act.kind())))
+    Ok(acts.iter().any(|act| book::keeps(people.stamp, &act.agency_id) && kinds.contains(&act.kind())))
 }
 
 /// The record that a key leads to, wherever the person lives. A CMND number leads only to people whom the write may find anyway.
@@ -139,7 +139,7 @@ fn own_acts<'f, V: View>(
     let ends = all.iter().flat_map(|fact| &fact.ends).map(|end| (&end.recorded, &end.annulled));
     let acts = all.iter().map(|fact| (&fact.recorded, &fact.annulled)).chain(ends);
     acts.filter_map(|(recorded, annulled)| Some((recorded.as_ref()?, annulled.is_some())))
-        .filter(|(source, _)| source.agency_id == people.stamp.origin.context.agency_id)
+        .filter(|(source, _)| super::act::is_by_writer(people, source))
 }
 
 /// Checks that an annulment about strangers has annulled an act of the writer, or repeats such an annulment.
@@ -163,10 +163,7 @@ pub(crate) fn check_own_entry(
     applied: &Applied,
 ) -> Result<(), Rejection> {
     match strangers.of_entry.first() {
-        Some(field)
-            if applied.written.changed
-                && !book::has_noted(&applied.effects, book::office(stamp), stamp.revision) =>
-        {
+        Some(field) if applied.written.changed && !book::has_noted(&applied.effects, stamp) => {
             Err(reject(ErrorReason::EventConflict, field, api::ENTRY_NOT_CORRECTED))
         }
         _ => Ok(()),

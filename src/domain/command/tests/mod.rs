@@ -13,6 +13,7 @@ pub(super) mod notices;
 pub(super) mod old_editions;
 mod outsiders;
 pub(super) mod people;
+mod places;
 pub(super) mod policies;
 pub(super) mod prelude;
 pub(super) mod properties;

@@ -4,6 +4,9 @@
 //! There are few addresses, people and days, so people move back, marry each other again, and share dates. Reports arrive years
 //! late, twice, misdated or false, true lists without dates arrive between them, and one person has two records. In the end, every
 //! act is resent, and outdated and respelled lists arrive. The register books must have each act once.
+//!
+//! The same lives are also reported while their commune is renamed, merged and split. Each report then has any code that its address
+//! has had so far.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +16,7 @@ use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
     AnnulFact, AnnulMerge, Attribute, CivilAct, Doubt, FactKind, Gender, MaritalStatus, Person,
-    RelatedPerson, RelationKind, RequestContext, Verdict, Write, WriteKind,
+    RelatedPerson, RelationKind, RequestContext, StatisticsGroup, UnitEdition, Verdict, Write, WriteKind,
 };
 use dancu_testkit::fixtures::context;
 use dancu_testkit::seeds::{search, seeds};
@@ -29,13 +32,18 @@ use super::life_events::{event, key, merge, run_as};
 use super::lists::list;
 use super::marriages::{dies, marries};
 use super::model::Register;
+use super::places::{amend, lived_at, merger, split};
 use super::timelines::{citizen, deregisters, divorces, documented, facts_of, lives_at, verdict};
 use super::warnings::{date, register};
 use super::{patch, random_events, record};
 use crate::command::annul::tests::grounds;
+use crate::command::view::View as _;
 use crate::consistency::is_same_home;
 use crate::date::end_in_viet_nam;
 use crate::event_kind::EventKind;
+use crate::feed::subscriptions::is_other_home;
+use crate::statistics::{Figures, Grouping, Month, Population, Subject};
+use crate::units::map_tests::amendment;
 
 const SEEDS: u64 = 200;
 /// The men have odd uids.
@@ -43,6 +51,9 @@ const PEOPLE: u64 = 4;
 /// The second record of person 1.
 const DUPLICATE: u64 = PEOPLE + 1;
 const HOMES: [&str; 3] = ["Số 1", "Số 1, phòng A", "Số 2"];
+const RENAMED: u32 = 1995;
+const MERGED: u32 = 2001;
+const SPLIT: u32 = 2010;
 const YEARS: std::ops::Range<u32> = 1990..2020;
 
 /// What is true of a person from the day of a year's events.
@@ -338,33 +349,137 @@ fn examine_books(r: &Register, village: &Village) -> Result<(), String> {
     Ok(())
 }
 
+/// The codes that a home has had by a year, the oldest first.
+fn codes(home: &str, year: u32) -> Vec<&'static str> {
+    let part = if home.starts_with("Số 1") { "00072" } else { "00074" };
+    let all = [(0, "00070"), (MERGED, "00071"), (SPLIT, part)];
+    all.into_iter().filter(|(since, _)| *since <= year).map(|(_, code)| code).collect()
+}
+
+/// Gives the address in a report one of its codes.
+fn recode(write: &mut Kind, year: u32, random: &mut ChaCha8Rng) {
+    let address = match write {
+        Kind::Patch(patch) => patch.person.as_mut().and_then(|it| it.permanent_residence.as_mut()),
+        Kind::Event(event) => match &mut event.event {
+            Some(Life::Move(change)) => change.to.as_mut(),
+            _ => None,
+        },
+        _ => None,
+    };
+    if let Some(address) = address {
+        (*codes(&address.detail, year).choose(random).unwrap()).clone_into(&mut address.unit_code);
+    }
+}
+
+/// Registers the founders, and delivers all reports. `begin_year` may change the registry and the waiting reports.
+fn live(
+    village: &mut Village,
+    begin_year: impl Fn(&mut Register, &mut Village, u32),
+) -> Result<Register, String> {
+    let mut r = register([]);
+    r.counters.time_ms = end_in_viet_nam(&date("1989"));
+    for uid in 1..=DUPLICATE {
+        assert!(insist(&mut r, super::warnings::add(founder(uid))));
+    }
+    for year in YEARS.start..2026 {
+        r.counters.time_ms = end_in_viet_nam(&date(&format!("{year}-11")));
+        begin_year(&mut r, village, year);
+        let mut waiting = usize::MAX;
+        while std::mem::replace(&mut waiting, village.post.len()) > village.post.len() {
+            village.post.retain_mut(|(arrives, report)| *arrives > year || !deliver(&mut r, report));
+        }
+    }
+    if let Some((_, Report::Act(_, write))) = village.post.first() {
+        let all: Vec<_> = (1..=DUPLICATE).map(|uid| facts_of(&r, uid)).collect();
+        let write = Write { write: Some(write.clone()) };
+        return Err(format!(
+            "never accepted: {}\n{:?}\n{}",
+            json!(write),
+            r.write(write.clone()),
+            json!(all)
+        ));
+    }
+    Ok(r)
+}
+
+/// Compares the verdicts on each home under each code with the truth. Only the merged commune contains all others, so only its
+/// claims must be decided.
+fn examine_places(r: &Register, village: &Village) -> Result<(), String> {
+    for (&(uid, year), state) in village.truth.iter().filter(|(_, state)| !state.is_dead) {
+        for (home, code) in HOMES
+            .into_iter()
+            .flat_map(|home| ["00070", "00071", "00072", "00074", "00082"].map(|code| (home, code)))
+        {
+            let is_true = Some(home) == state.home && codes(home, SPLIT).contains(&code);
+            let found = lived_at(r, uid, at(code, home), &format!("{year}-03-04"));
+            let expected = if is_true { Verdict::Match } else { Verdict::NoMatch };
+            if found != expected && (found != Verdict::NotAvailable || code == "00071") {
+                return Err(format!(
+                    "person {uid}: {found:?} for {home} in {code} in {year}\n{}",
+                    json!(facts_of(r, uid))
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Lists everybody under today's commune. That must be no move, and the communes' counts must then add up.
+fn settle_communes(r: &mut Register) -> Result<(), String> {
+    let (map, mut population, mut truth) = (r.policies().map(), Population::default(), BTreeMap::new());
+    for uid in 1..=PEOPLE {
+        let before = record(r, uid);
+        let Some(home) = before.permanent_residence.as_ref().filter(|_| !before.is_dead()) else { continue };
+        let code = codes(&home.detail, SPLIT)[2];
+        list(r, Person { permanent_residence: at(code, &home.detail), ..before.clone() });
+        if is_other_home(map, &before, &record(r, uid), &r.persons[&uid]) {
+            return Err(format!("person {uid} has moved\n{}", json!(facts_of(r, uid))));
+        }
+        population.add(&record(r, uid));
+        *truth.entry(code.to_owned()).or_insert(0) += 1;
+    }
+
+    let figures = Figures::Exact(Vec::new());
+    let by =
+        Grouping::new(&[StatisticsGroup::Commune.into()], UnitEdition::V34, Subject::Population, &figures)
+            .unwrap();
+    let table = population.table(Month::of(&date("2026-01")), &by.on_map(map), &figures);
+    let counted: BTreeMap<_, _> =
+        table.into_iter().map(|it| (it.commune.unwrap_or_default().code, it.people)).collect();
+    if counted == truth { Ok(()) } else { Err(format!("counted {counted:?}, not {truth:?}")) }
+}
+
+#[test]
+#[ignore = "slow"]
+fn verdicts_are_true_however_the_commune_changes() {
+    search(seeds(SEEDS), |seed| {
+        let mut village = Village::invent(seed);
+        let mut r = live(&mut village, |r, village, year| {
+            match year {
+                RENAMED => amend(r, amendment(year, &[("00070", "Phường Tháp Rùa", &[])])),
+                MERGED => amend(r, merger(year)),
+                SPLIT => amend(r, split(year)),
+                _ => {}
+            }
+            for (_, report) in &mut village.post {
+                if let Report::Act(_, write) | Report::Optional(write) = report {
+                    recode(write, year, &mut village.random);
+                }
+            }
+        })?;
+        assert!(insist(&mut r, merge(1, DUPLICATE)));
+        examine_places(&r, &village)?;
+        settle_communes(&mut r)?;
+        examine_places(&r, &village)
+    });
+}
+
 #[test]
 #[ignore = "slow"]
 fn verdicts_are_true_however_the_events_are_reported() {
     search(seeds(SEEDS), |seed| {
         let mut village = Village::invent(seed);
-        let mut r = register([]);
-        r.counters.time_ms = end_in_viet_nam(&date("1989"));
-        for uid in 1..=DUPLICATE {
-            assert!(insist(&mut r, super::warnings::add(founder(uid))));
-        }
-        for year in YEARS.start..2026 {
-            r.counters.time_ms = end_in_viet_nam(&date(&format!("{year}-11")));
-            let mut waiting = usize::MAX;
-            while std::mem::replace(&mut waiting, village.post.len()) > village.post.len() {
-                village.post.retain_mut(|(arrives, report)| *arrives > year || !deliver(&mut r, report));
-            }
-        }
-        if let Some((_, Report::Act(_, write))) = village.post.first() {
-            let all: Vec<_> = (1..=DUPLICATE).map(|uid| facts_of(&r, uid)).collect();
-            let write = Write { write: Some(write.clone()) };
-            return Err(format!(
-                "never accepted: {}\n{:?}\n{}",
-                json!(write),
-                r.write(write.clone()),
-                json!(all)
-            ));
-        }
+        let mut r = live(&mut village, |_, _, _| {})?;
         let all = |r: &Register| (1..=DUPLICATE).map(|uid| facts_of(r, uid)).collect::<Vec<_>>();
         let apart = all(&r);
         assert!(village.post.is_empty() && insist(&mut r, merge(1, DUPLICATE)));

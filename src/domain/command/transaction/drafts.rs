@@ -312,6 +312,11 @@ impl<'a, V: View> Drafts<'a, V> {
         all
     }
 
+    /// The cluster's administrative units.
+    pub(crate) fn map(&self) -> &'static crate::units::Map {
+        self.stamp.origin.permissions.map()
+    }
+
     /// The facts of anybody, drafted or not.
     pub(crate) fn facts_of(&self, uid: u64) -> Step<V, Vec<Fact>> {
         if self.drafts.contains_key(&uid) {

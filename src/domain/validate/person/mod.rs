@@ -118,7 +118,9 @@ pub(crate) fn person_after(changed: Fields, person: &Person, prefix: &str, level
         )?;
     }
     if !p.registering_unit.is_empty()
-        && (level < VERSION_7 || units::find(UnitEdition::V34, &p.registering_unit).is_none())
+        && (level < VERSION_7
+            || (units::find(UnitEdition::V34, &p.registering_unit).is_none()
+                && !units::may_be_commune(&p.registering_unit)))
     {
         return refuse(
             ErrorReason::FieldInvalid,

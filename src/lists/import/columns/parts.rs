@@ -8,6 +8,7 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{ErrorReason, Rejection, UnitEdition};
 use dancu_ui::json::{named, word};
 use dancu_ui::language::Text;
+use dancu_ui::places::map;
 use serde_json::{Value, json};
 
 use super::super::values::{dates, numbers};
@@ -83,7 +84,8 @@ fn join_address(address: &mut Value) {
         parts.into_iter().flatten().map(String::as_str).collect::<Vec<_>>().join(", ")
     };
     let has_commune = |text: &String| {
-        units::named(text, UnitEdition::Unspecified, Written::Once)
+        map()
+            .named(text, UnitEdition::Unspecified, Written::Once)
             .is_some_and(|found| found.unit.code.len() == 5)
     };
     let kinds = if commune.is_some() { &["", "Xã ", "Phường "][..] } else { &[] };
@@ -153,7 +155,7 @@ fn address(address: &mut Value, field: &str, remarks: &mut Vec<Rejection>) -> Re
     }
     let (code, detail) = (text(address, "unit_code"), text(address, "detail"));
     let edition = named(text(address, "unit_edition")).unwrap_or_default();
-    let read = |text: &str, edition| units::named(text, edition, Written::Once);
+    let read = |text: &str, edition| map().named(text, edition, Written::Once);
     let mut remark = |part: &str, detail: Text| {
         remarks.push(reject(ErrorReason::FieldInvalid, format!("{field}.{part}"), detail));
     };
@@ -171,7 +173,7 @@ fn address(address: &mut Value, field: &str, remarks: &mut Vec<Rejection>) -> Re
             found
         }
         _ if code.bytes().all(|byte| byte.is_ascii_digit()) => {
-            let Some(unit) = units::find(edition, code).filter(|_| !detail.is_empty()) else { return Ok(()) };
+            let Some(unit) = map().find(edition, code).filter(|_| !detail.is_empty()) else { return Ok(()) };
             if read(detail, UnitEdition::Unspecified).is_some_and(|other| other.unit.is_apart(unit)) {
                 remark("detail", m::REMARK_UNIT_CONFLICT);
             }

@@ -6,6 +6,7 @@ use dancu_domain::identifier::{self, PersonalId};
 use dancu_domain::text;
 use dancu_domain::units::{self, Written};
 use dancu_proto::registry::UnitEdition;
+use dancu_ui::places::map;
 use dancu_ui::time;
 
 use crate::import::values::{numbers, text::bare, words};
@@ -132,7 +133,7 @@ pub fn is_ethnicity(text: &str) -> bool {
 
 /// Whether an address names at least its province.
 pub fn has_province(text: &str) -> bool {
-    units::named(text, UnitEdition::Unspecified, Written::Once).is_some()
+    map().named(text, UnitEdition::Unspecified, Written::Once).is_some()
 }
 
 /// Whether a row describes a person, whatever its columns are: it has a personal id, or a name and a date or number.

@@ -2,11 +2,12 @@
 //! Examples are `17/05/1990`, `nữ` (female), `chủ hộ` (head of household) and full names. This module also resolves addresses
 //! from the names of their administrative units, such as the commune and the province.
 
-use dancu_domain::units::{self, Unit, Written};
+use dancu_domain::units::{Unit, Written};
 use dancu_proto::registry::{Address, PartialDate, UnitEdition};
 use dancu_ui::failure::malformed;
 use dancu_ui::json::{Kind, kind_at, read_value};
 use dancu_ui::language::{Message, localize};
+use dancu_ui::places::map;
 use dancu_ui::words::{code_and_edition, described};
 use serde_json::Value;
 
@@ -56,10 +57,10 @@ pub fn address(text: &str) -> Result<Address, Message> {
     }
     let shown =
         |units: &[&Unit]| units.iter().take(SHOWN).map(|unit| described(unit)).collect::<Vec<_>>().join("; ");
-    match units::addressed(text, UnitEdition::Unspecified) {
+    match map().addressed(text, UnitEdition::Unspecified) {
         Ok(found) => Ok(at(found.unit, found.rest)),
-        Err(several) if several.is_empty() => Err(match &units::resembling(text)[..] {
-            [] if units::named(text, UnitEdition::Unspecified, Written::Now).is_some() => {
+        Err(several) if several.is_empty() => Err(match &map().resembling(text)[..] {
+            [] if map().named(text, UnitEdition::Unspecified, Written::Now).is_some() => {
                 m::ADDRESS_UNKNOWN_IN_PROVINCE.into()
             }
             [] => m::ADDRESS_UNKNOWN_COMMUNE.into(),
@@ -77,7 +78,7 @@ fn at(unit: &Unit, detail: String) -> Address {
 /// The unit with a code and its edition, as in 00070@v34.
 fn by_code(text: &str) -> Result<&'static Unit, Message> {
     let (code, edition) = code_and_edition(text).ok_or(m::ADDRESS_INVALID_CODE)?;
-    units::find(edition, code).ok_or_else(|| m::ADDRESS_UNKNOWN_CODE.into())
+    map().find(edition, code).ok_or_else(|| m::ADDRESS_UNKNOWN_CODE.into())
 }
 
 #[cfg(test)]

@@ -341,6 +341,7 @@ word-similar_act = similar event
 word-party_registered = party has a record
 word-citizen_unregistered = citizen without a record
 word-former_address = former address
+word-former_extent = former extent
 word-ends_marriage = ends a marriage
 word-number_used = not the next number
 word-officer_issuer = officer's single sign-on

@@ -341,6 +341,7 @@ word-similar_act = có sự kiện tương tự
 word-party_registered = người liên quan đã có hồ sơ
 word-citizen_unregistered = công dân chưa có hồ sơ
 word-former_address = địa chỉ cũ
+word-former_extent = địa giới trước sáp nhập
 word-ends_marriage = chấm dứt hôn nhân
 word-number_used = không phải số tiếp theo
 word-officer_issuer = nơi cán bộ đăng nhập

@@ -6,9 +6,10 @@ use dancu_domain::book::{self, Index};
 use dancu_domain::policy::{Permissions, officers};
 use dancu_domain::{level, requests};
 use dancu_messages::api;
+use dancu_proto::error::reject;
 use dancu_proto::registry::{
     AccessPolicy, ActCount, Agency, AgencyOfficer, CountActsRequest, CountActsResponse,
-    DescribeCallerRequest, DescribeCallerResponse, ListActsRequest, ListActsResponse, Operation,
+    DescribeCallerRequest, DescribeCallerResponse, ErrorReason, ListActsRequest, ListActsResponse, Operation,
 };
 use dancu_runtime::tls::Principal;
 use tokio::time::Instant;
@@ -57,6 +58,7 @@ async fn describe(call: &Call, _: DescribeCallerRequest) -> Result<DescribeCalle
         policies: policies.iter().map(|policy| policy.name.clone()).collect(),
         provinces: agency.provinces.clone(),
         communes: agency.communes.clone(),
+        predecessors: agency.predecessors.clone(),
         suspended: agency.suspended,
         ..Agency::default()
     });
@@ -74,28 +76,31 @@ async fn list(call: &Lookup, mut asked: ListActsRequest) -> Result<ListActsRespo
         return Err(status::invalid("kind", api::BOOK_SELECTION));
     }
     asked.person = asked.person.map(|key| valid_key(Some(key), "person")).transpose()?;
-    let view = read_books(call).await?;
-    let (meta, office) = (Some(call.meta_of_read(&view, 0)), call.agency_id().to_owned());
+    let (view, office) = read_books(call, &asked.agency_id).await?;
+    let meta = Some(call.meta_of_read(&view, 0));
     Ok(ListActsResponse { meta, ..call.run_batch(move || page(&view, &office, &asked, limit)).await? })
 }
 
-async fn read_books(call: &Lookup) -> Result<AuthorizedView, Status> {
-    let view = call
-        .read(None, |permissions: &Permissions| {
-            permissions.may(Operation::History, "").and_then(|()| permissions.may_read_whole())
-        })
-        .await?;
+/// Also returns the office whose books to read: `predecessor`, or the caller if that is empty.
+async fn read_books(call: &Lookup, predecessor: &str) -> Result<(AuthorizedView, String), Status> {
+    let office = if predecessor.is_empty() { call.agency_id() } else { predecessor };
+    let authorize = |permissions: &Permissions| {
+        if office != call.agency_id() && !permissions.succeeds(office) {
+            return Err(reject(ErrorReason::OperationNotPermitted, "agency_id", api::BOOK_OF_OTHER_OFFICE));
+        }
+        permissions.may(Operation::History, "").and_then(|()| permissions.may_read_whole())
+    };
+    let view = call.read(None, authorize).await?;
     view.require_level(level::VERSION_6)?;
-    Ok(view)
+    Ok((view, office.to_owned()))
 }
 
 async fn count(call: &Lookup, asked: CountActsRequest) -> Result<CountActsResponse, Status> {
     if asked.year == 0 {
         return Err(status::invalid("year", api::BOOK_YEAR_REQUIRED));
     }
-    let view = read_books(call).await?;
+    let (view, office) = read_books(call, &asked.agency_id).await?;
     let meta = Some(call.meta_of_read(&view, 0));
-    let office = call.agency_id().to_owned();
     let deadline = call.deadline();
 
     let scan = move || {

@@ -64,6 +64,7 @@ async fn in_force(call: &Call, _: ReadPoliciesRequest) -> Result<ReadPoliciesRes
         procedures: policies.procedures(),
         policies: policies.policies().cloned().collect(),
         issuers: policies.issuers().cloned().collect(),
+        amendments: policies.amendments().cloned().collect(),
         meta: Some(view.meta),
     })
 }

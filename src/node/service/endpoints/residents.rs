@@ -5,7 +5,7 @@
 
 use dancu_domain::date::{day_in_viet_nam, surely_before};
 use dancu_domain::policy::Permissions;
-use dancu_domain::units::{self, Unit};
+use dancu_domain::units::Unit;
 use dancu_domain::{access, level};
 use dancu_messages::api;
 use dancu_proto::error::reject;
@@ -30,8 +30,6 @@ service! {
 }
 
 async fn list(call: &Lookup, asked: ListResidentsRequest) -> Result<ListResidentsResponse, Status> {
-    let commune = units::commune(&asked.commune_code);
-    let commune = commune.ok_or_else(|| status::invalid("commune_code", api::COMMUNE_CODE_FORMAT))?;
     let kind = match ResidenceKind::try_from(asked.kind) {
         Ok(ResidenceKind::Unspecified | ResidenceKind::Permanent) => ResidenceKind::Permanent,
         Ok(ResidenceKind::Temporary) => ResidenceKind::Temporary,
@@ -39,8 +37,9 @@ async fn list(call: &Lookup, asked: ListResidentsRequest) -> Result<ListResident
     };
     let limit = super::page_size(asked.limit, PAGE)?;
     let chosen = if asked.fields.is_empty() { None } else { Some(access::fields(&asked.fields)?) };
-    let view =
-        call.read(None, |permissions| authorize(permissions, commune, kind, chosen.as_deref())).await?;
+    let code = asked.commune_code.as_str();
+    let view = call.read(None, |permissions| authorize(permissions, code, kind, chosen.as_deref())).await?;
+    let commune = current_commune(view.permissions(), code).map_err(|why| view.refusal(&why))?;
     view.require_level(level::FACTS)?;
     if !view.has_resident_index()? {
         return Err(view.refusal(&reject(ErrorReason::ClusterState, "", api::RESIDENTS_INDEX_INCOMPLETE)));
@@ -56,12 +55,21 @@ async fn list(call: &Lookup, asked: ListResidentsRequest) -> Result<ListResident
     Ok(ListResidentsResponse { meta: Some(meta), residents, next_after_uid })
 }
 
+fn current_commune(permissions: &Permissions, code: &str) -> Result<&'static Unit, Rejection> {
+    match permissions.map().commune(code) {
+        Some(commune) if commune.is_current() => Ok(commune),
+        Some(_) => Err(reject(ErrorReason::FieldInvalid, "commune_code", api::CommuneAbolished { code })),
+        None => Err(reject(ErrorReason::FieldInvalid, "commune_code", api::COMMUNE_CODE_FORMAT)),
+    }
+}
+
 fn authorize(
     permissions: &Permissions,
-    commune: &Unit,
+    code: &str,
     kind: ResidenceKind,
     fields: Option<&[PersonField]>,
 ) -> Result<(), Rejection> {
+    let commune = current_commune(permissions, code)?;
     permissions.may(Operation::ListResidents, "")?;
     if !permissions.covers_commune(commune) {
         return Err(reject(ErrorReason::OperationNotPermitted, "commune_code", api::RESIDENTS_OTHER_COMMUNE));
@@ -121,7 +129,7 @@ impl Listing {
         let standing = person.standing();
         let is_living = matches!(standing, Standing::Alive | Standing::Missing) && person.merged_into == 0;
         let candidates = |address: &Address| {
-            let communes = units::communes_of(address);
+            let communes = view.permissions().map().communes_of(address);
             communes.iter().any(|it| it.code == self.commune.code).then_some(communes.len())
         };
         let fewest = if self.kind == ResidenceKind::Temporary {

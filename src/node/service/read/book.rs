@@ -39,7 +39,8 @@ impl AuthorizedView {
     pub fn act(&self, row: &CivilAct, office: &str) -> Result<(CivilAct, Vec<u64>), Status> {
         let mut act = self.counted_act(row)?;
         // A consent covers one person, and no book.
-        let is_own = act.agency_id == office && !self.permissions.relies_on_consent();
+        let is_kept = act.agency_id == office || self.permissions.succeeds(&act.agency_id);
+        let is_own = is_kept && !self.permissions.relies_on_consent();
         let subjects = std::mem::take(&mut act.person_uids);
 
         let mut named = Vec::new();

@@ -1,8 +1,9 @@
 //! Prepares a record for the caller. Removes the documents that the caller may not see, and converts addresses to the
 //! administrative units that the caller requested: those from before or after the reorganization of July 2025.
 
+use dancu_domain::facts;
 use dancu_domain::fields::Fields;
-use dancu_domain::{facts, units};
+use dancu_domain::units::Map;
 use dancu_proto::registry::{Fact, PartialDate, Person, ReadOptions, UnitEdition};
 use dancu_proto::store::PersonRow;
 use tonic::Status;
@@ -10,15 +11,15 @@ use tonic::Status;
 use super::AuthorizedView;
 
 /// Converts a person's addresses to the edition of units in the options. The registry is not changed.
-pub(in crate::service) fn shown(mut person: Person, options: Option<&ReadOptions>) -> Person {
-    units::in_edition(&mut person, options.map_or(UnitEdition::Unspecified, ReadOptions::unit_edition));
+pub(in crate::service) fn shown(map: &Map, mut person: Person, options: Option<&ReadOptions>) -> Person {
+    map.in_edition(&mut person, options.map_or(UnitEdition::Unspecified, ReadOptions::unit_edition));
     person
 }
 
 impl AuthorizedView {
     /// The record as the caller may see it.
     pub fn shown(&self, person: Person, options: Option<&ReadOptions>) -> Person {
-        shown(self.permissions.visible(person), options)
+        shown(self.permissions.map(), self.permissions.visible(person), options)
     }
 
     /// See [`StateView::keeps_versions_before`](crate::raft::StateView::keeps_versions_before).
@@ -34,7 +35,7 @@ impl AuthorizedView {
         let read = self.state.clone().of_fields(Fields::ALL).history(uid, 0, 1, usize::MAX);
         let row = read.map_err(|error| self.failed(&error))?.0.pop().unwrap_or_default();
         let born = row.person.as_ref().and_then(|person| person.birth_date);
-        Ok((facts::for_claims(row, today), born))
+        Ok((facts::for_claims(self.permissions.map(), row, today), born))
     }
 
     /// The versions of a record: see [`StateView::history`](crate::raft::StateView::history).

@@ -27,16 +27,17 @@ pub(super) async fn show(page: VisitRequest) -> Response {
         (&desk, &desk.page.visit.entries, time::today().year);
     let kind = named::<WriteKind>(entries.get("kind"));
     let year = entries.get("year").parse().unwrap_or(this_year).clamp(1900, this_year);
+    let office = entries.get("office");
     let body = async {
         let page =
             ListActsRequest { limit: ROWS, after: entries.get(".after").to_owned(), ..Default::default() };
         let page = match kind {
-            Some(kind) => ListActsRequest { kind: kind.into(), year, ..page },
+            Some(kind) => ListActsRequest { kind: kind.into(), year, agency_id: office.to_owned(), ..page },
             None => ListActsRequest { since_ms: time::midnight(), ..page },
         };
         let card = card(client, context, page).await?;
         let counts = if kind.is_some() {
-            monthly(client, year).await?
+            monthly(client, year, office).await?
         } else {
             html! {}
         };
@@ -48,6 +49,12 @@ pub(super) async fn show(page: VisitRequest) -> Response {
                     @for (it, _) in KINDS { option value=(word(it)) selected[Some(it) == kind] { (tr(kind_name(it))) } }
                 } }
                 label { (tr(m::BOOK_YEAR)) input type="number" name="year" min="1900" max=(this_year) value=(year); }
+                @if !context.predecessors().is_empty() {
+                    label { (tr(m::BOOK_OFFICE)) select name="office" {
+                        option value="" { (tr(m::BOOK_OWN_OFFICE)) }
+                        @for id in context.predecessors() { option selected[id == office] { (id) } }
+                    } }
+                }
                 button { (tr(m::POPULATION_SHOW)) }
             }
             (card.unwrap_or_else(|| html! { p.card { (tr(m::BOOK_EMPTY)) } }))
@@ -73,7 +80,7 @@ async fn card(
     context: &Context,
     asked: ListActsRequest,
 ) -> Result<Option<Markup>, ClientError> {
-    let (kind, year) = (asked.kind(), asked.year);
+    let (kind, year, office) = (asked.kind(), asked.year, asked.agency_id.clone());
     let page = client.list_acts(asked).await?;
     let title =
         if year == 0 { localize(m::DESK_RECORDED) } else { format!("{} {year}", tr(kind_name(kind))) };
@@ -99,7 +106,7 @@ async fn card(
                 } }
             }))
             @if !page.next_after.is_empty() {
-                @if year != 0 { (hidden("kind", word(kind))) (hidden("year", &year.to_string())) }
+                @if year != 0 { (hidden("kind", word(kind))) (hidden("year", &year.to_string())) (hidden("office", &office)) }
                 p.actions { button.second formaction=(BOOK) name=".after" value=(page.next_after) { (tr(m::DESK_NEXT)) } }
             }
         }
@@ -107,8 +114,8 @@ async fn card(
 }
 
 /// Reads and renders the office's counts for the months of a year.
-async fn monthly(client: &Client, year: u32) -> Result<Markup, ClientError> {
-    let counts = match client.count_acts(year).await {
+async fn monthly(client: &Client, year: u32, office: &str) -> Result<Markup, ClientError> {
+    let counts = match client.count_acts(year, office.to_owned()).await {
         // A node of release 0.6.0.
         Err(error) if error.code() == Code::Unimplemented => return Ok(html! {}),
         counted => counted?.counts,

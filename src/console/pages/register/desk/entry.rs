@@ -18,16 +18,17 @@ use crate::pages::visits::VisitRequest;
 
 /// Identifies an entry in a form.
 pub(super) fn reference(act: &CivilAct) -> String {
-    format!("{}/{}/{}/{}", word(act.kind()), act.year, act.number, act.revision)
+    format!("{}/{}/{}/{}/{}", word(act.kind()), act.year, act.number, act.revision, act.agency_id)
 }
 
 /// The request for the entries with the number in a reference.
 fn request(reference: &str) -> Option<ListActsRequest> {
-    let mut parts = reference.split('/');
+    let mut parts = reference.splitn(5, '/');
     let kind = named::<WriteKind>(parts.next()?)?.into();
     let year = parts.next()?.parse().ok()?;
     let number = parts.next()?.parse().ok()?;
-    Some(ListActsRequest { kind, year, number, ..Default::default() })
+    let agency_id = parts.nth(1)?.to_owned();
+    Some(ListActsRequest { kind, year, number, agency_id, ..Default::default() })
 }
 
 pub(super) async fn show(page: VisitRequest) -> Response {

@@ -2,7 +2,7 @@
 
 use dancu_client::Client;
 use dancu_domain::text::folded;
-use dancu_domain::units::{self, Unit};
+use dancu_domain::units::Unit;
 use dancu_forms::{Form, Input};
 use dancu_lists::import::typed;
 use dancu_proto::registry::person_key::Key;
@@ -129,8 +129,11 @@ pub fn addresses(text: &str) -> Vec<String> {
     let parts: Vec<&str> = text.split(',').map(str::trim).collect();
     let last = folded(parts.last().unwrap_or(&""));
     let is_in_province = |unit: &&Unit| last.contains(&folded(unit.province_name));
-    let communes =
-        || units::all().iter().filter(|unit| unit.edition == UnitEdition::V34 && unit.code.len() == 5);
+    let communes = || {
+        dancu_ui::places::map()
+            .all()
+            .filter(|unit| unit.edition == UnitEdition::V34 && unit.code.len() == 5 && unit.is_current())
+    };
     let has_province = parts.len() > 1 && communes().any(|unit| is_in_province(&unit));
     let complete = |place: usize| {
         let typed = folded(parts[place]);

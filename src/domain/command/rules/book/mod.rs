@@ -36,6 +36,13 @@ pub(crate) fn office<'a>(stamp: &WriteContext<'a>) -> &'a str {
     proposer.unwrap_or(&context.agency_id)
 }
 
+/// Whether the write's office keeps the books of an agency: its own, or those of a predecessor.
+pub(crate) fn keeps(stamp: &WriteContext<'_>, agency_id: &str) -> bool {
+    let office = office(stamp);
+    office == agency_id
+        || (office == stamp.origin.context.agency_id && stamp.origin.permissions.succeeds(agency_id))
+}
+
 /// The entries about a record, newest first.
 pub(crate) fn entries_of<V: View>(view: &V, uid: u64) -> Step<V, Vec<BookEntry>> {
     let rows = view.book_index(Index::Person(uid), "").map_err(Stop::View)?;
@@ -207,13 +214,13 @@ pub fn complete<V: View>(view: &V, position: &str, row: &CivilAct) -> Result<Vec
     Ok(effects)
 }
 
-/// Whether the effects of the write with this revision have appended a note to an entry of this office.
-pub(crate) fn has_noted(effects: &[Effect], office: &str, revision: u64) -> bool {
+/// Whether the effects of a write have appended a note to an entry of its office.
+pub(crate) fn has_noted(effects: &[Effect], stamp: &WriteContext<'_>) -> bool {
     effects.iter().any(|effect| {
         let Effect::PutPolicy { row, .. } = effect else { return false };
         let act = row.row.clone().and_then(BookEntryKey::from_row).and_then(|entry| entry.act);
         act.is_some_and(|act| {
-            act.agency_id == office && act.notes.iter().any(|note| note.revision == revision)
+            keeps(stamp, &act.agency_id) && act.notes.iter().any(|note| note.revision == stamp.revision)
         })
     })
 }

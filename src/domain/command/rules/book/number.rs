@@ -68,7 +68,6 @@ pub(crate) fn correct<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Renumb
     const PERSON: &str = "renumber_act.person";
     const NEW_NUMBER: &str = "renumber_act.new_number";
     let uid = people.find(event.person.as_ref(), PERSON, PERSON)?;
-    let office = office(people.stamp);
     people.grounds = event.grounds.as_ref();
 
     let (mut act, fact_revision) = entry_to_renumber(people, uid, event)?;
@@ -76,7 +75,8 @@ pub(crate) fn correct<'a, V: View>(people: &mut Drafts<'a, V>, event: &'a Renumb
         return Ok(());
     }
 
-    let index = Index::Book(office, act.kind(), act.year);
+    let office = act.agency_id.clone();
+    let index = Index::Book(&office, act.kind(), act.year);
     let mut rows = people.view.book_index(index, "").map_err(Stop::View)?;
     let continues_from =
         rows.iter().find(|(position, _)| position.is_empty()).map_or(0, |(_, row)| row.number);
@@ -125,7 +125,7 @@ fn entry_to_renumber<V: View>(
         act.number == event.new_number && act.notes.iter().any(|note| note.former_number == event.number)
     };
     let is_named = |act: &CivilAct| {
-        act.agency_id == office(people.stamp)
+        super::keeps(people.stamp, &act.agency_id)
             && act.kind == event.kind
             && [0, act.year].contains(&event.year)
             && (act.number == event.number || is_repeat(act))

@@ -11,7 +11,7 @@
 //! is limited to certain units, because that position could reveal a person who lives elsewhere.
 
 use dancu_domain::policy::Permissions;
-use dancu_domain::units::{self, Coverage};
+use dancu_domain::units::{Coverage, Map};
 use dancu_domain::{access, matching, text, validate};
 use dancu_messages::api;
 use dancu_proto::registry::{
@@ -127,7 +127,7 @@ impl Search {
     ) -> Result<(Vec<FoundPerson>, Option<NameCursor>), Status> {
         let folded = text::folded(&self.name);
         let of_provinces = view.permissions().is_limited_to_units();
-        let is_there = |person: &Person| self.is_in_unit(person) && view.permissions().covers(person);
+        let is_there = |person: &Person| self.is_in_unit(view, person) && view.permissions().covers(person);
         let place = (of_provinces || self.unit.is_some()).then_some::<PlaceFilter<'_>>(&is_there);
         let half_time = deadline - (deadline - Instant::now()) / 2;
         let (mut hits, mut bytes) = (Vec::new(), 0);
@@ -142,7 +142,7 @@ impl Search {
                 wanted = (wanted * 2).min(PEOPLE_PER_READ);
             }
             for person in rows.into_iter().filter_map(|row| row.person) {
-                if !self.is_in_unit(&person) || !view.covers(&person)? {
+                if !self.is_in_unit(view, &person) || !view.covers(&person)? {
                     continue;
                 }
                 let (position, hit) = (position_of(&person), self.hit(view, person)?);
@@ -170,8 +170,10 @@ impl Search {
         Ok((hits, if of_provinces { last_hit } else { next_read }))
     }
 
-    fn is_in_unit(&self, person: &Person) -> bool {
-        self.unit.as_ref().is_none_or(|unit| within(person.permanent_residence.as_ref(), unit))
+    fn is_in_unit(&self, view: &AuthorizedView, person: &Person) -> bool {
+        self.unit
+            .as_ref()
+            .is_none_or(|unit| within(view.permissions().map(), person.permanent_residence.as_ref(), unit))
     }
 
     fn hit(&self, view: &AuthorizedView, person: Person) -> Result<FoundPerson, Status> {
@@ -192,6 +194,6 @@ fn position_of(person: &Person) -> NameCursor {
 }
 
 /// True if an address is definitely inside an administrative unit.
-fn within(held: Option<&Address>, unit: &Address) -> bool {
-    held.is_some_and(|held| units::covers(unit, held) == Coverage::Covers)
+fn within(map: &Map, held: Option<&Address>, unit: &Address) -> bool {
+    held.is_some_and(|held| map.covers(unit, held) == Coverage::Covers)
 }

@@ -1,6 +1,7 @@
 //! ReadPerson, BatchReadPersons and ReadPersonHistory, which return whole records by key.
 
 use dancu_domain::policy::Permissions;
+use dancu_domain::units::Map;
 use dancu_domain::{facts, validate};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
@@ -82,7 +83,8 @@ pub async fn history(
         .run_batch(move || {
             let before = request.before_revision;
             let (rows, more) = view.history(person.uid, before, limit, max_bytes)?;
-            let (mut versions, cut) = fitting(rows, max_bytes, request.options.as_ref());
+            let (mut versions, cut) =
+                fitting(view.permissions().map(), rows, max_bytes, request.options.as_ref());
             if let Some(oldest) = versions.last_mut().filter(|_| !more && !cut) {
                 let revision = oldest.person.as_ref().map_or(0, |person| person.record_revision);
                 oldest.created = view.keeps_versions_before(revision);
@@ -95,6 +97,7 @@ pub async fn history(
 
 /// The first versions that fit into `max_bytes`, at least one, and whether some were left out.
 fn fitting(
+    map: &Map,
     rows: Vec<PersonRow>,
     max_bytes: usize,
     options: Option<&ReadOptions>,
@@ -108,7 +111,7 @@ fn fitting(
             break;
         }
         versions.push(PersonVersion {
-            person: row.person.map(|person| shown(person, options)),
+            person: row.person.map(|person| shown(map, person, options)),
             written_at_ms: row.written_at_ms,
             written_by: row.written_by,
             annuls: row.annuls,
@@ -152,12 +155,12 @@ mod tests {
         let size = row(1).encoded_len();
         let rows = || vec![row(1), row(2), row(3)];
         let count = |max_bytes| {
-            let (versions, cut) = fitting(rows(), max_bytes, None);
+            let (versions, cut) = fitting(Map::base(), rows(), max_bytes, None);
             (versions.len(), cut)
         };
         assert_eq!(count(size * 3), (3, false));
         assert_eq!(count(size * 2), (2, true));
         assert_eq!(count(0), (1, true));
-        assert!(!fitting(Vec::new(), 10, None).1);
+        assert!(!fitting(Map::base(), Vec::new(), 10, None).1);
     }
 }

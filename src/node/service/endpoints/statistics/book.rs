@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use dancu_domain::book::Index;
+use dancu_domain::level;
 use dancu_domain::statistics::{Figures, Month};
-use dancu_domain::{level, units};
 use dancu_messages::api;
 use dancu_proto::registry::{PopulationEvent, StatisticsCount, StatisticsGroup, WriteKind};
 use tokio::time::Instant;
@@ -20,7 +20,7 @@ const STEP: usize = 200;
 
 /// Whether the caller gets exact counts of communes, and of nothing else.
 pub(super) fn is_of_communes(figures: &Figures) -> bool {
-    matches!(figures, Figures::Exact(codes) if !codes.is_empty() && codes.iter().all(|code| units::commune(code).is_some()))
+    matches!(figures, Figures::Exact(codes) if !codes.is_empty() && codes.iter().all(|code| code.len() > 2))
 }
 
 pub(super) async fn count(

@@ -67,7 +67,7 @@ async fn population(call: &Lookup, asked: CountPopulationRequest) -> Result<Coun
         (view, ages_on) = (view.at_instant(month.start_ms())?, month);
     }
     let by = Grouping::new(&asked.by, options.unit_edition(), Subject::Population, &figures);
-    let by = by?;
+    let by = by?.on_map(view.permissions().map());
     let meta = Some(call.meta_of_read(&view, 0));
     let ages_on_day = Some(PartialDate { day: 1, ..ages_on.date() });
     let answer = CountPopulationResponse { meta, ages_on: ages_on_day, ..CountPopulationResponse::default() };

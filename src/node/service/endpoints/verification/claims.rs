@@ -306,6 +306,7 @@ fn compare(
 ) -> Result<Vec<AttributeVerdict>, Status> {
     let (permissions, level) = (view.permissions(), view.level());
     let weakest = |attribute| permissions.weakest(attribute).unwrap_or_default();
+    let verifier = matching::Verifier { weakest: &weakest, level, map: permissions.map() };
     let today = today();
     // Only the facts tell whether a person has no permanent residence, or it is unknown.
     let is_of_facts = |claim: &Claim| {
@@ -314,15 +315,15 @@ fn compare(
     };
     let is_plain = |claim: &Claim| !is_of_facts(claim) && permissions.permits(claim);
     if claims.iter().all(is_plain) {
-        return Ok(matching::verify_on(person, claims, &weakest, level, Some(today)));
+        return Ok(verifier.verify(person, claims, Some(today)));
     }
     let plain: Vec<Claim> = claims.iter().filter(|claim| is_plain(claim)).cloned().collect();
-    let mut judged = matching::verify_on(person, &plain, &weakest, level, Some(today)).into_iter();
+    let mut judged = verifier.verify(person, &plain, Some(today)).into_iter();
     let needs_facts = claims.iter().any(|claim| is_of_facts(claim) && permissions.permits(claim));
     let (facts, born) = if needs_facts { view.facts(person.uid, &today)? } else { Default::default() };
     let verdict = |claim: &Claim| match claim.on {
         _ if !permissions.permits(claim) => not_permitted(permissions, claim),
-        _ if is_of_facts(claim) => matching::verify_past((&facts, born), claim, &weakest, level, &today),
+        _ if is_of_facts(claim) => verifier.verify_past((&facts, born), claim, &today),
         _ => judged.next().unwrap_or_default(),
     };
     Ok(claims.iter().map(verdict).collect())

@@ -102,9 +102,10 @@ const WRITES: [&str; 35] = [
 ];
 
 /// The methods that read no person's record.
-const OTHERS: [&str; 8] = [
+const OTHERS: [&str; 9] = [
     "AdminUnits/ConvertUnit",
     "AdminUnits/GetUnit",
+    "AdminUnits/ListAmendments",
     "ChangeFeed/ListFeeds",
     "DataAccess/ListAttributeSets",
     "Office/DescribeCaller",

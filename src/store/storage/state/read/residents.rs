@@ -1,6 +1,6 @@
 //! Reads the index of residents, which `apply::residents` describes and maintains.
 
-use dancu_domain::units::{self, Unit};
+use dancu_domain::units::Unit;
 use dancu_proto::registry::ResidenceKind;
 use dancu_proto::store::ResidentIndexRow;
 use rocksdb::ReadOptions;
@@ -34,7 +34,7 @@ impl StateView {
         limit: usize,
     ) -> Result<Vec<u64>, StorageError> {
         let (Some(first), mut uids) = (after.checked_add(1), Vec::new()) else { return Ok(Vec::new()) };
-        for unit in units::units_in(commune) {
+        for unit in self.policies().map().units_in(commune) {
             let prefix = residents_prefix(kind, unit.edition, unit.code);
             let mut options = ReadOptions::default();
             options.set_iterate_range(rocksdb::PrefixRange(prefix.as_slice()));

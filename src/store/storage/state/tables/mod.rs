@@ -11,7 +11,8 @@ pub(super) mod position;
 use dancu_domain::command::Alias;
 use dancu_domain::feed::roster::Slot;
 use dancu_domain::policy::keys::{
-    AccessPolicyKey, AgencyKey, FeedKey, IssuerKey, ProcedureKey, RecoveryKey, RestrictionKey, TokenSecretKey,
+    AccessPolicyKey, AgencyKey, AmendmentKey, FeedKey, IssuerKey, ProcedureKey, RecoveryKey, RestrictionKey,
+    TokenSecretKey,
 };
 use dancu_domain::rows::{PolicyKey, RowKey};
 use dancu_proto::registry::{Person, ResidenceKind, UnitEdition};
@@ -213,6 +214,7 @@ pub(crate) fn policy_key(key: &PolicyKey) -> Vec<u8> {
         PolicyKey::BookEntry(revision, uid) => {
             [b"j", &revision.to_be_bytes()[..], &uid.to_be_bytes()].concat()
         }
+        PolicyKey::Amendment(id) => [b"z", id.as_bytes()].concat(),
         PolicyKey::Recovery => b"l".to_vec(),
         PolicyKey::Restriction => b"s".to_vec(),
         PolicyKey::Share(node_id, name) => [b"h", &node_id.to_be_bytes()[..], name.as_bytes()].concat(),
@@ -284,7 +286,8 @@ pub(crate) fn consents_of(uid: u64) -> Vec<u8> {
 }
 
 /// The kinds of row that are also kept in memory, each with the prefix of its keys.
-pub(crate) const IN_MEMORY_POLICIES: [(&[u8], IsOfKind); 8] = [
+pub(crate) const IN_MEMORY_POLICIES: [(&[u8], IsOfKind); 9] = [
+    (b"z", AmendmentKey::holds),
     (b"a", AgencyKey::holds),
     (b"p", AccessPolicyKey::holds),
     (b"r", ProcedureKey::holds),

@@ -5,8 +5,8 @@ use dancu_domain::command::View as _;
 use dancu_domain::feed::roster::{HeadKey, MemberKey, Slot, SlotKey, SubscribersKey};
 use dancu_domain::policy::budget::{CallsKey, GuessesKey, ShareKey};
 use dancu_domain::policy::keys::{
-    AccessPolicyKey, AgencyKey, ConsentKey, ConsentOfKey, FeedKey, IssuerKey, ProcedureKey, RecoveryKey,
-    RestrictionKey, TokenSecretKey,
+    AccessPolicyKey, AgencyKey, AmendmentKey, ConsentKey, ConsentOfKey, FeedKey, IssuerKey, ProcedureKey,
+    RecoveryKey, RestrictionKey, TokenSecretKey,
 };
 use dancu_domain::policy::officers::OfficerReadsKey;
 use dancu_domain::requests::{ChangeRequestKey, OpenRequestsKey, QueuedKey, RequestsOfKey};
@@ -39,6 +39,7 @@ pub(super) fn of_each_kind() -> Vec<Example> {
         example(AccessPolicyKey("P"), b"pP"),
         example(FeedKey("F"), b"fF"),
         example(IssuerKey("I"), b"iI"),
+        example(AmendmentKey("M"), b"zM"),
         example(TokenSecretKey("A"), b"tA"),
         example(RecoveryKey, b"l"),
         example(RestrictionKey, b"s"),

@@ -83,7 +83,7 @@ fn reads(of: &About) -> Vec<Question> {
         ("ChangeFeed/Follow", FollowRequest { context: fresh(), feed: "tax".into(), cursor: None }.encode_to_vec()),
         ("Policy/Explain", Vec::new()),
         ("Office/DescribeCaller", Vec::new()),
-        ("Office/CountActs", CountActsRequest { context: fresh(), year: 2026 }.encode_to_vec()),
+        ("Office/CountActs", CountActsRequest { context: fresh(), year: 2026, ..Default::default() }.encode_to_vec()),
         ("Office/ListActs", ListActsRequest { context: fresh(), person: key(), ..Default::default() }.encode_to_vec()),
         ("Statistics/CountPopulation", CountPopulationRequest { context: fresh(), exact: true, ..Default::default() }.encode_to_vec()),
         ("Statistics/CountPopulation", count(ReadOptions::default()).encode_to_vec()),
@@ -91,6 +91,7 @@ fn reads(of: &About) -> Vec<Question> {
         ("Statistics/CountEvents", CountEventsRequest { context: fresh(), exact: true, from: Some(PartialDate { year: 2026, month: 1, day: 0 }), ..Default::default() }.encode_to_vec()),
         ("AdminUnits/GetUnit", Vec::new()),
         ("AdminUnits/ConvertUnit", Vec::new()),
+        ("AdminUnits/ListAmendments", Vec::new()),
     ]
 }
 

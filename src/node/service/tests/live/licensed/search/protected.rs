@@ -311,6 +311,10 @@ fn same(
     Err(format!("--- one\n{}\n--- other\n{}", lines_only_in(&one, &other), lines_only_in(&other, &one)))
 }
 
+fn count_acts() -> Vec<u8> {
+    CountActsRequest { context: fresh(), year: TODAY.year, ..Default::default() }.encode_to_vec()
+}
+
 /// Requests that guess the values of the first registry. They change nothing.
 fn aimed(about: &About, is_of_past: bool, random: &mut ChaCha8Rng) -> Vec<Question> {
     let About { uid, other, like, revision } = about;
@@ -357,7 +361,7 @@ fn aimed(about: &About, is_of_past: bool, random: &mut ChaCha8Rng) -> Vec<Questi
         ("PopulationRegistry/FindPersons", find.encode_to_vec()),
         ("DataAccess/ReadHousehold", household.encode_to_vec()),
         ("Statistics/CountPopulation", count.encode_to_vec()),
-        ("Office/CountActs", CountActsRequest { context: fresh(), year: TODAY.year }.encode_to_vec()),
+        ("Office/CountActs", count_acts()),
     ]);
     for person in [None, by_uid(*uid), by_uid(*other)] {
         let newest = ListActsRequest { context: fresh(), person, limit: 8, ..Default::default() };

@@ -1,0 +1,224 @@
+//! Validates amendments, and applies them to the built-in communes in the order of their dates.
+
+use std::collections::BTreeMap;
+
+use dancu_messages::{Message, api};
+use dancu_proto::error::reject;
+use dancu_proto::registry::{Address, Amendment, CommuneChange, ErrorReason, Rejection, UnitEdition};
+
+use super::ground::{Ground, Piece, Status};
+use super::{FormerName, Territory, Unit, communes};
+use crate::date;
+use crate::policy::check::{count, line};
+
+/// The most changes in all amendments together, which keeps their list within one message.
+const CHANGES: usize = 10_000;
+const PREDECESSORS: usize = 32;
+/// The most pieces of one commune. Repeated splits and mergers could otherwise multiply them without bound.
+const PIECES: usize = 1024;
+
+/// A commune while the amendments are applied.
+#[derive(Clone)]
+struct Commune {
+    name: String,
+    /// Each with the date on which the next name took effect.
+    former_names: Vec<(String, String)>,
+    ground: Ground,
+}
+
+/// The communes that the amendments so far have named, by code.
+#[derive(Default)]
+struct Communes(BTreeMap<String, Commune>);
+
+/// Sorts amendments by date, then by ID.
+pub(super) fn in_order<'a>(all: impl IntoIterator<Item = &'a Amendment>) -> Vec<&'a Amendment> {
+    let mut all: Vec<_> = all.into_iter().collect();
+    all.sort_by_key(|it| (it.since.map(|day| (day.year, day.month, day.day)), &it.id));
+    all
+}
+
+/// Validates the form of one amendment. `field` is its path in the request.
+pub(crate) fn check_form(amendment: &Amendment, field: &str) -> Result<(), Rejection> {
+    let refuse =
+        |part: &str, detail| Err(reject(ErrorReason::FieldInvalid, format!("{field}.{part}"), detail));
+    line(&amendment.id, &format!("{field}.id"), 1, 40)?;
+    if !amendment.since.is_some_and(|since| since.day != 0 && date::check(&since).is_ok()) {
+        return refuse("since", api::AMENDMENT_DATE);
+    }
+    count(&format!("{field}.communes"), amendment.communes.len(), 1, CHANGES)?;
+
+    for (i, change) in amendment.communes.iter().enumerate() {
+        let is_code = |code: &String| code.len() == 5 && code.bytes().all(|byte| byte.is_ascii_digit());
+        line(&change.name, &format!("{field}.communes[{i}].name"), 1, 100)?;
+        count(&format!("{field}.communes[{i}].predecessors"), change.predecessors.len(), 0, PREDECESSORS)?;
+        if !is_code(&change.code) || !change.predecessors.iter().all(is_code) {
+            return refuse(&format!("communes[{i}]"), api::AMENDMENT_CODE_FORMAT);
+        }
+        let has_repeat =
+            change.predecessors.iter().enumerate().any(|(n, it)| change.predecessors[..n].contains(it));
+        if has_repeat || amendment.communes[..i].iter().any(|other| other.code == change.code) {
+            return refuse(&format!("communes[{i}]"), api::AMENDMENT_CODE_REPEATED);
+        }
+    }
+    Ok(())
+}
+
+/// Checks that each amendment fits the map that the earlier ones leave.
+///
+/// # Errors
+/// `FIELD_INVALID`, with the first amendment that does not.
+pub(crate) fn check<'a>(all: impl IntoIterator<Item = &'a Amendment>) -> Result<(), Rejection> {
+    let all = in_order(all);
+    count("amendments", all.iter().map(|it| it.communes.len()).sum(), 0, CHANGES)?;
+    let mut communes = Communes::default();
+    for amendment in all {
+        communes.apply(amendment).map_err(|cause| {
+            reject(
+                ErrorReason::FieldInvalid,
+                "amendments",
+                api::AmendmentInvalid { id: &amendment.id, cause },
+            )
+        })?;
+    }
+    Ok(())
+}
+
+/// The communes that sorted amendments name. Their texts are never freed.
+pub(super) fn units(all: &[&Amendment]) -> Vec<Unit> {
+    let mut communes = Communes::default();
+    for amendment in all {
+        // Stored amendments have passed `check`, and a rejected one changes nothing.
+        communes.apply(amendment).ok();
+    }
+    communes.0.into_iter().filter_map(|(code, commune)| commune.into_unit(code)).collect()
+}
+
+/// A renaming need not list its own commune.
+fn predecessors(change: &CommuneChange) -> &[String] {
+    if change.predecessors.is_empty() { std::slice::from_ref(&change.code) } else { &change.predecessors }
+}
+
+fn territory(code: &str) -> Territory {
+    let unit_edition = UnitEdition::V34.into();
+    Territory::of(Some(&Address { unit_code: code.to_owned(), unit_edition, ..Address::default() }))
+}
+
+impl Communes {
+    fn get(&self, code: &str) -> Option<Commune> {
+        self.0.get(code).cloned().or_else(|| communes::commune(code).map(Commune::built_in))
+    }
+
+    /// Applies all changes of an amendment, or none.
+    fn apply(&mut self, amendment: &Amendment) -> Result<(), Message> {
+        if amendment.withdrawn {
+            self.remember(amendment);
+            return Ok(());
+        }
+        let mut successors = BTreeMap::<&str, usize>::new();
+        for code in amendment.communes.iter().flat_map(predecessors) {
+            *successors.entry(code).or_default() += 1;
+        }
+        let since = amendment.since.unwrap_or_default().to_string();
+        let mut formed = Vec::new();
+        for change in &amendment.communes {
+            formed.push((change.code.clone(), self.form(change, &successors, &since)?));
+        }
+
+        for code in successors.into_keys() {
+            if let Some(mut commune) = self.get(code) {
+                commune.ground.status = Status::Abolished;
+                self.0.insert(code.to_owned(), commune);
+            }
+        }
+        self.0.extend(formed);
+        Ok(())
+    }
+
+    /// The commune that a change forms. `successors` counts the communes among which each predecessor is divided.
+    fn form(
+        &self,
+        change: &CommuneChange,
+        successors: &BTreeMap<&str, usize>,
+        since: &str,
+    ) -> Result<Commune, Message> {
+        let code = &change.code;
+        let mut pieces = Vec::new();
+        for predecessor in predecessors(change) {
+            let Some(before) = self.get(predecessor).filter(|it| it.ground.status == Status::Current) else {
+                return Err(api::AmendmentNoCommune { code: predecessor }.into());
+            };
+            if territory(code) != territory(predecessor) {
+                return Err(api::AmendmentOtherProvince { code, predecessor }.into());
+            }
+            let is_divided = successors[predecessor.as_str()] > 1;
+            if is_divided && predecessor == code {
+                return Err(api::AmendmentSplitKeepsCode { code }.into());
+            }
+            for mut piece in before.ground.pieces {
+                piece.path.extend(is_divided.then(|| code.clone()));
+                pieces.push(piece);
+            }
+        }
+        if pieces.len() > PIECES {
+            return Err(api::AtMost { max: PIECES }.into());
+        }
+
+        let mut former_names = Vec::new();
+        if let Some(before) = self.get(code).filter(|it| it.ground.status != Status::Withdrawn) {
+            if !predecessors(change).contains(code) {
+                return Err(api::AmendmentCodeTaken { code }.into());
+            }
+            former_names = before.former_names;
+            former_names.extend((before.name != change.name).then(|| (before.name, since.to_owned())));
+        }
+        Ok(Commune {
+            name: change.name.clone(),
+            former_names,
+            ground: Ground { status: Status::Current, pieces },
+        })
+    }
+
+    /// Keeps the new codes of a withdrawn amendment, which records may have.
+    fn remember(&mut self, amendment: &Amendment) {
+        for change in &amendment.communes {
+            let before = predecessors(change).iter().filter_map(|code| self.get(code));
+            let pieces: Vec<_> = before.flat_map(|it| it.ground.pieces).collect();
+            if self.get(&change.code).is_none() && (1..=PIECES).contains(&pieces.len()) {
+                let ground = Ground { status: Status::Withdrawn, pieces };
+                let commune = Commune { name: change.name.clone(), former_names: Vec::new(), ground };
+                self.0.insert(change.code.clone(), commune);
+            }
+        }
+    }
+}
+
+impl Commune {
+    fn built_in(base: &'static Unit) -> Self {
+        Self {
+            name: base.name.to_owned(),
+            former_names: base
+                .former_names
+                .iter()
+                .map(|it| (it.name.to_owned(), it.until.to_owned()))
+                .collect(),
+            ground: Ground { status: Status::Current, pieces: vec![Piece { base, path: Vec::new() }] },
+        }
+    }
+
+    fn into_unit(self, code: String) -> Option<Unit> {
+        let base = self.ground.pieces.first()?.base;
+        let former = |(name, until): (String, String)| FormerName { name: name.leak(), until: until.leak() };
+        Some(Unit {
+            code: code.leak(),
+            edition: base.edition,
+            name: self.name.leak(),
+            former_names: self.former_names.into_iter().map(former).collect(),
+            parent_code: base.parent_code,
+            province_code: base.province_code,
+            province_name: base.province_name,
+            own: 0..0,
+            other: Box::default(),
+            ground: Some(Box::new(self.ground)),
+        })
+    }
+}
