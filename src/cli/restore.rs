@@ -189,6 +189,9 @@ fn withdrawn_text(withdrawn: &Withdrawn) -> String {
         let people: Vec<String> = uids.iter().map(|uid| format!("uid {uid}")).collect();
         listed(&format!("RECORDED SINCE, and undone now ({})", restriction.name()), &people)
     });
+    let subscriptions = withdrawn.lost_subscriptions.iter();
+    let subscriptions = subscriptions
+        .map(|(feed, references)| listed(&format!("LOST subscriptions of feed {feed}"), references));
     let lost = match withdrawn.lost_revisions {
         0 => String::new(),
         count => format!(
@@ -214,6 +217,7 @@ fn withdrawn_text(withdrawn: &Withdrawn) -> String {
         listed("Withdrawn again", &withdrawn.withdrawn_policies),
         listed("CHANGED SINCE, and reverted now", &withdrawn.changed_policies),
         lifted.collect(),
+        subscriptions.collect(),
         listed("REVOKED OR ENDED SINCE, and in force now", &papers),
         listed("TOKENS INVALIDATED SINCE, and invalid now, of", &withdrawn.invalidated_tokens),
         lost,

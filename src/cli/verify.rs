@@ -87,8 +87,12 @@ async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
     let (client, options) = (args.connect.client()?, args.freshness.options());
     let (answer, subscribed) = match (args.subscribe.terms(), &args.reference) {
         (Some((feed, until)), Some(reference)) => {
-            let asked =
-                Subscription { reference: reference.clone(), subject: Some(subject), until: Some(until) };
+            let asked = Subscription {
+                reference: reference.clone(),
+                subject: Some(subject),
+                until: Some(until),
+                only_if_confirmed: false,
+            };
             let (answer, subscribed) = subscribe(&client, feed, asked).await?;
             (answer, Some(subscribed))
         }

@@ -36,6 +36,7 @@ use dancu_proto::registry::{
     Credential, CredentialStatus, CredentialType, CredentialVerdict, DatePrecision, PartialDate, Person,
 };
 
+use super::law::{CARD_RENEWALS, CARD_RENEWED_EARLY};
 use super::{date, text};
 
 /// The last year in which a CMND was valid (law 26/2023/QH15, article 46).
@@ -88,8 +89,24 @@ pub(crate) fn is_later(issued_on: Option<&PartialDate>, replaced: Option<&Partia
 }
 
 /// Whether the number of this type of document is its holder's personal id.
-pub(crate) fn carries_personal_id(kind: CredentialType) -> bool {
+#[doc(hidden)]
+pub fn carries_personal_id(kind: CredentialType) -> bool {
     is_for_citizens(kind) || kind == CredentialType::IdentityCertificate
+}
+
+/// Whether a citizen's card without an expiry date has outlived the age at which its holder had to renew it.
+#[doc(hidden)]
+pub fn is_renewal_due(holder: &Person, card: &Credential, on: &PartialDate) -> bool {
+    let is_undated = is_for_citizens(card.r#type()) && card.expires_on.is_none();
+    let Some((born, issued)) = holder.birth_date.zip(card.issued_on).filter(|_| is_undated) else {
+        return false;
+    };
+    let is_for_age =
+        |age: &u32| date::surely_before(&issued, &date::years_after(&born, age - CARD_RENEWED_EARLY));
+    CARD_RENEWALS
+        .into_iter()
+        .find(is_for_age)
+        .is_some_and(|age| date::surely_before(&date::years_after(&born, age), on))
 }
 
 /// Whether this type of document is a birth or marriage certificate.

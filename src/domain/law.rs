@@ -17,6 +17,7 @@
 //! | A temporary residence lasts at most [two years](TEMPORARY_YEARS) and can be extended any number of times. | law 68/2020/QH14 article 27 | 1 July 2021 |
 //! | There are 34 provinces and no districts. The earlier administrative units are [abolished](MERGER). | decision 19/2025/QD-TTg | 1 July 2025 |
 //! | The law defines the contents of a record and the 12-digit personal id. | law 26/2023/QH15 articles 9 and 12 | 1 July 2024 |
+//! | An identity card is renewed at [14, 25, 40 and 60](CARD_RENEWALS). One that was issued in the [two years](CARD_RENEWED_EARLY) before lasts until the next of these ages. | law 26/2023/QH15 article 21 | 1 July 2024 |
 //! | Correcting the gender or birth year requires a new personal id. | decree 70/2024/ND-CP article 11 | 1 July 2024 |
 //! | An electronic identity account has level 1 or 2. For level 2, the holder needs a valid card and must be at least six years old. | decree 69/2024/ND-CP article 7 | 1 July 2024 |
 //!
@@ -51,3 +52,9 @@ pub const ADULT: u32 = 18;
 pub const TEMPORARY_YEARS: u32 = 2;
 /// The date on which the administrative units of edition V34 took effect.
 pub const MERGER: PartialDate = PartialDate { year: 2025, month: 7, day: 1 };
+/// The ages at which an identity card must be renewed.
+#[doc(hidden)]
+pub const CARD_RENEWALS: [u32; 4] = [14, 25, 40, 60];
+/// How many years before such an age a new card counts as its renewal.
+#[doc(hidden)]
+pub const CARD_RENEWED_EARLY: u32 = 2;

@@ -162,7 +162,7 @@ pub fn added(level: u32) -> &'static str {
             "restricted provincial nodes, sealed audit segments, subscriptions, outcomes in receipts, register books, single sign-on"
         }
         VERSION_7 => {
-            "register books that keep their parties and corrections, annulment of births, amendments of communes"
+            "register books that keep their parties and corrections, annulment of births, amendments of communes, renewal of subscriptions"
         }
         _ => "",
     }
@@ -180,6 +180,7 @@ pub fn needed(command: &Command) -> u32 {
         Some(Op::SubmitChangeRequest(_) | Op::DecideChangeRequest(_) | Op::IndexResidents(_)) => FACTS,
         Some(Op::Restrict(_) | Op::AssignNode(_) | Op::WithdrawReceiptKeys(_) | Op::RecordMembership(_)) => VERSION_6,
         Some(Op::SealAuditSegment(_) | Op::ExpireAuditSegments(_) | Op::ExpireRows(_)) => VERSION_6,
+        Some(Op::ChangeSubscriptions(asked)) if asked.changes.iter().any(|it| it.renews || it.restored.is_some()) => VERSION_7,
         Some(Op::ChangeSubscriptions(_) | Op::IndexConsents(_)) => VERSION_6,
         Some(Op::CompleteBooks(_)) => VERSION_7,
         Some(Op::PutPolicy(PutPolicyItem { item: Some(Item::Feed(feed)) })) if feed.max_subscriptions > 0 => VERSION_6,

@@ -8,10 +8,12 @@ use dancu_proto::json::Words as _;
 use dancu_proto::registry::claim::Value;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Attribute, AttributeVerdict, Caveat, Claim, Consistency, CredentialVerdict, DatePrecision, MatchStrength,
-    PartialDate, PersonField, PersonKey, Standing, Verdict, VerificationOutcome,
+    Attribute, AttributeVerdict, Caveat, Claim, Consistency, CredentialType, CredentialVerdict,
+    DatePrecision, MatchStrength, PartialDate, PersonField, PersonKey, Standing, Verdict,
+    VerificationOutcome,
 };
 
+use crate::credential::carries_personal_id;
 use crate::date;
 use crate::fields::{Fields, Set};
 
@@ -112,25 +114,66 @@ impl Caveats {
         Caveat::NUMBERS.iter().copied().filter(|number| self.0.contains_number(*number)).collect()
     }
 
-    /// The fields `outcome` and `caveats` of a response.
-    pub fn conclude(self, all_match: bool) -> (i32, Vec<i32>) {
-        let outcome = if !all_match || self.0.has(Caveat::DocumentNotInForce) {
+    /// Adds what the verdicts say about who the person is. `is_known` is true if the key proves it, as a token does. Call this last.
+    pub fn identity(self, claims: &[Claim], verdicts: &[AttributeVerdict], is_known: bool) -> Self {
+        let mut matching =
+            claims.iter().zip(verdicts).filter(|(_, it)| it.verdict() == Verdict::Match).peekable();
+        if is_known || self.0.has(Caveat::Mismatch) {
+            self
+        } else if matching.peek().is_none() && !claims.is_empty() {
+            self.with(Caveat::NotIdentified, true)
+        } else {
+            self.with(
+                Caveat::IdentityNotCompared,
+                !matching.any(|(claim, verdict)| identifies(claim, verdict)),
+            )
+        }
+    }
+
+    /// The outcome. `requires_living` is the caller's [`Permissions::requires_living`](crate::policy::Permissions::requires_living).
+    pub fn outcome(self, requires_living: bool) -> VerificationOutcome {
+        use Caveat::{DocumentNotInForce, IdCancelled, Mismatch, NotIdentified, NotLiving};
+        let has_any = |caveats: &[Caveat]| caveats.iter().any(|caveat| self.0.has(*caveat));
+        if has_any(&[Mismatch, DocumentNotInForce, NotIdentified])
+            || (requires_living && has_any(&[NotLiving, IdCancelled]))
+        {
             VerificationOutcome::NotConfirmed
         } else if self == Self::NONE {
             VerificationOutcome::Confirmed
         } else {
             VerificationOutcome::NeedsReview
-        };
-        (outcome.into(), self.list())
+        }
+    }
+
+    /// The fields `outcome` and `caveats` of a response. See [`Self::outcome`].
+    pub fn to_fields(self, requires_living: bool) -> (i32, Vec<i32>) {
+        (self.outcome(requires_living).into(), self.list())
     }
 }
 
-/// The field that a key refers to, if any.
+/// Whether a matching claim shows that the caller knows the person, and not just a personal id, which encodes the gender, the year
+/// of birth and a province.
+fn identifies(claim: &Claim, verdict: &AttributeVerdict) -> bool {
+    use Attribute as A;
+    match claim.attribute() {
+        A::FullName | A::GivenName | A::OtherName | A::OldIdNumber | A::ResidenceFileNo => true,
+        A::BirthDate => verdict.precision() == DatePrecision::Day,
+        _ => crate::matching::compares_address_detail(claim),
+    }
+}
+
+/// The fields that a document's number refers to. That of an identity card is the personal id.
+pub fn fields_of_document(kind: CredentialType) -> Fields {
+    let fields = Fields::NONE.with(PersonField::Credentials);
+    if carries_personal_id(kind) { fields.with(PersonField::PersonalId) } else { fields }
+}
+
+/// The fields that a key refers to.
 pub fn field_of(key: Option<&PersonKey>) -> Fields {
     match key.and_then(|key| key.key.as_ref()) {
         Some(Key::PersonalId(_)) => Fields::NONE.with(PersonField::PersonalId),
         Some(Key::OldIdNumber(_)) => Fields::NONE.with(PersonField::OldIdNumbers),
-        Some(Key::Credential(_)) => Fields::NONE.with(PersonField::Credentials),
+        Some(Key::Credential(key)) => fields_of_document(key.r#type()),
         Some(Key::PersonUid(_) | Key::Token(_)) | None => Fields::NONE,
     }
 }

@@ -81,5 +81,8 @@ pub fn caveat(caveat: Caveat) -> Option<Text> {
         Caveat::OtherDate => m::CAVEAT_OTHER_DATE,
         Caveat::PastState => m::CAVEAT_PAST_STATE,
         Caveat::StaleData => m::CAVEAT_STALE_DATA,
+        Caveat::NotIdentified => m::CAVEAT_NOT_IDENTIFIED,
+        Caveat::IdentityNotCompared => m::CAVEAT_IDENTITY_NOT_COMPARED,
+        Caveat::RenewalDue => m::CAVEAT_RENEWAL_DUE,
     })
 }

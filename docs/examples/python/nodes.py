@@ -44,6 +44,11 @@ SEVERAL_NODES = [
     # By default, the name is looked up at most every 30 seconds, in which a rolling restart can give all nodes new addresses.
     ("grpc.dns_min_time_between_resolutions_ms", 1000),
 ]
+# For writes: uses only the nodes that accept those of every agency. A restricted provincial node would refer them.
+WRITING_NODES = [
+    (name, json.dumps(SERVICE_CONFIG | {"healthCheckConfig": {"serviceName": "all-writes"}}) if name == "grpc.service_config" else value)
+    for name, value in SEVERAL_NODES
+]
 
 if __name__ == "__main__":
     target, certificate, personal_id = sys.argv[1:]

@@ -53,7 +53,12 @@ def news(registry: Registry) -> None:
                 db.execute("DELETE FROM customers WHERE reference = ?", [reference])
                 if "person" in item:
                     db.execute("INSERT INTO customers VALUES (?, ?, ?)", [reference, item["standing"], snapshot])
-                print(reference, item["standing"] if "person" in item else "left", *events)
+                if item["subscription"].get("lost"):
+                    print(reference, "was lost in a restore: subscribe again")
+                else:
+                    print(reference, item["standing"] if "person" in item else "left", *events)
+                if item["subscription"].get("card", "in_force") != "in_force":
+                    print(reference, "card", item["subscription"]["card"])
             if "complete_revision" in message:  # Deletes those whom a new snapshot did not have.
                 db.execute("DELETE FROM customers WHERE snapshot < ?", [snapshot])
             db.execute("REPLACE INTO place VALUES (?, ?, ?)", [FEED, json.dumps(message.get("cursor")), snapshot])

@@ -76,9 +76,12 @@ def main(receipt_file: str, keys_file: str) -> None:
     verdicts = ", ".join(f"{told['attribute']} {told['verdict']}" for told in content["verdicts"])
     # Versions 1 and 2 say nothing about whether the person was alive.
     standing = content.get("standing", "not attested")
+    # Act on the outcome: the verdicts also match for a revoked card. Versions before 4 have none.
+    outcome = " ".join([content.get("outcome", "not attested"), *content.get("caveats", [])])
     audit = content["audit"]
     print(
         f"joserfc: signed by node {content['node_id']} for {content['agency']}: {verdicts}; standing {standing}; "
+        f"outcome {outcome}; "
         f"revision {content['revision']}, record {audit['node_id']}/{audit['position']}; "
         f"{len(opened)} disclosures have their hashes in it"
     )

@@ -32,7 +32,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use dancu_domain::feed::subscriptions::MAX_ITEMS;
 use dancu_proto::registry::{
-    Feed, FeedCursor, FeedFollower, FeedStatus, LegalBasis, ListFeedsResponse, PersonField,
+    Feed, FeedCursor, FeedFollower, FeedStatus, LegalBasis, ListFeedsResponse, PartialDate, PersonField,
+    Subscription,
 };
 use dancu_ui::cluster::behind;
 use dancu_ui::connect::Connect;
@@ -75,6 +76,19 @@ pub enum Command {
     },
     /// Follow a feed of your agency: first all people, then every change as it happens
     Follow(follow::Follow),
+    /// Change the last day of subscriptions that are in effect, without verifying the people again; exit code 1 if one is not renewed
+    Renew {
+        #[command(flatten)]
+        connect: Connect,
+        /// Name of the feed
+        name: String,
+        /// Your references for the people
+        #[arg(required = true)]
+        references: Vec<String>,
+        /// The new last day
+        #[arg(long, value_name = "DATE", value_parser = crate::dates::date)]
+        until: PartialDate,
+    },
     /// End subscriptions in a feed of your agency. `dancu verify --subscribe` and `dancu check --subscribe` begin them
     Unsubscribe {
         #[command(flatten)]
@@ -167,6 +181,9 @@ pub async fn run(command: Command, output: &Output) -> Result<ExitCode, Failure>
             output.result(|| json!({ "deleted": name, "changed": changed }), text)
         }
         Command::Follow(follow) => follow::run(follow, output).await,
+        Command::Renew { connect, name, references, until } => {
+            renew(&connect, &name, &references, until, output).await
+        }
         Command::Unsubscribe { connect, name, references } => {
             let (client, mut ended) = (connect.client()?, 0);
             for references in references.chunks(MAX_ITEMS) {
@@ -259,4 +276,38 @@ fn text(all: &ListFeedsResponse) -> String {
         ],
         rows.collect(),
     )
+}
+
+async fn renew(
+    connect: &Connect,
+    feed: &str,
+    references: &[String],
+    until: PartialDate,
+    output: &Output,
+) -> Result<ExitCode, Failure> {
+    let (client, mut rejected) = (connect.client()?, Vec::new());
+    for references in references.chunks(MAX_ITEMS) {
+        let renewal = |reference: &String| Subscription {
+            reference: reference.clone(),
+            until: Some(until),
+            ..Subscription::default()
+        };
+        let results = client.subscribe(feed, references.iter().map(renewal).collect()).await?.results;
+        let why = results.into_iter().map(|result| result.rejected.map(|why| why.detail));
+        rejected.extend(references.iter().zip(why).filter_map(|(reference, why)| Some((reference, why?))));
+    }
+
+    let renewed = references.len() - rejected.len();
+    let as_json = || {
+        let rejected: Vec<_> = rejected
+            .iter()
+            .map(|(reference, why)| json!({ "reference": reference, "detail": why }))
+            .collect();
+        json!({ "references": references.len(), "renewed": renewed, "rejected": rejected })
+    };
+    let lines = rejected.iter().map(|(reference, why)| format!("{reference}: {why}\n"));
+    output.result(as_json, || {
+        format!("{}renewed: {renewed} of {}", lines.collect::<String>(), references.len())
+    })?;
+    Ok(dancu_ui::output::yes_or_no(rejected.is_empty()))
 }

@@ -17,7 +17,7 @@ use dancu_proto::store::{PersonRow, RosterMember, SubscriptionRow};
 use super::roster::{self, MemberKey, SubscribersKey};
 use super::{PersonChange, Scope};
 use crate::credential::{carries_personal_id, verdict_as_presented};
-use crate::policy::{PolicyKey, check};
+use crate::policy::{Permissions, PolicyKey, check};
 use crate::protection::Resend;
 use crate::rows::RowKey;
 use crate::units::Map;
@@ -73,8 +73,8 @@ pub fn check(asked: &Subscription, now_ms: u64) -> Result<u64, Rejection> {
     {
         return Err(reject(ErrorReason::FieldInvalid, "until", api::SubscriptionPeriod { years: MAX_YEARS }));
     }
-    let absent = Default::default();
-    let subject = asked.subject.as_ref().unwrap_or(&absent);
+    let until_ms = date::end_in_viet_nam(&until) + 1;
+    let Some(subject) = &asked.subject else { return Ok(until_ms) };
     validate::subject(subject)?;
     // Anybody can guess a gender, or read it from a personal id.
     let is_token = matches!(subject.key.as_ref().and_then(|key| key.key.as_ref()), Some(Key::Token(_)));
@@ -82,7 +82,7 @@ pub fn check(asked: &Subscription, now_ms: u64) -> Result<u64, Rejection> {
     if !is_token && !has_name && subject.card_qr.is_empty() {
         return Err(reject(ErrorReason::FieldInvalid, "subject.claims", api::SUBSCRIPTION_NEEDS_NAME));
     }
-    Ok(date::end_in_viet_nam(&until) + 1)
+    Ok(until_ms)
 }
 
 impl Scope {
@@ -100,7 +100,9 @@ impl Scope {
         for subscriber in subscribers.iter().filter(|it| it.roster == roster::name_of(&self.feed)) {
             let key = MemberKey { roster: &subscriber.roster, member: subscriber.member };
             let member = sight.row(&key)?.unwrap_or_default();
-            let Some(subscription) = roster::subscription(&member, self.now_ms) else { continue };
+            // What happened during a subscription is delivered after its expiry too. A redacted version may have no time.
+            let at_ms = Some(change.after.written_at_ms).filter(|ms| *ms != 0).unwrap_or(self.now_ms);
+            let Some(subscription) = roster::subscription(&member, at_ms.min(self.now_ms)) else { continue };
             // A merge changes both of a subscription's records.
             let mut of_revision = items.iter().rev().take_while(|item| item.revision == revision);
             let is_sent = |item: &FeedItem| {
@@ -125,11 +127,13 @@ impl Scope {
                 let item = self.subscribed_change(subscription, before.as_ref(), after, resend, sight)?;
                 let written_at_ms = change.after.written_at_ms;
                 let change_id = roster::number_of(&format!("{}\n{revision}", subscription.reference));
-                items.extend(item.map(|item| {
-                    let subscription =
-                        item.subscription.clone().map(|it| FeedSubscription { change_id, ..it });
-                    FeedItem { revision, written_at_ms, subscription, ..item }
-                }));
+                let Some(item) = item else { continue };
+                let described = item.subscription.clone().map(|it| FeedSubscription { change_id, ..it });
+                items.push(FeedItem { revision, written_at_ms, subscription: described, ..item });
+                if self.now_ms >= member.until_ms {
+                    // The item of its expiry may have been sent already.
+                    items.push(FeedItem { revision, ..left(subscription) });
+                }
             }
         }
         Ok(())
@@ -210,8 +214,9 @@ impl Scope {
 
     fn subscribed(&self, subscription: &SubscriptionRow, row: PersonRow, events: Vec<i32>) -> FeedItem {
         let person = row.person.unwrap_or_default();
+        let card = self.state_of_card(subscription, &person).into();
         let (person_uid, reference) = (person.uid, subscription.reference.clone());
-        let subscription = Some(FeedSubscription { reference, events, change_id: 0 });
+        let subscription = Some(FeedSubscription { reference, events, card, ..FeedSubscription::default() });
         // The audit record needs the uid, which `mask` removes later. The record's time may be that of a hidden change.
         FeedItem { person_uid, subscription, ..self.shown(person, 0, &self.fields) }
     }
@@ -253,17 +258,24 @@ impl Scope {
             .collect()
     }
 
-    /// The identity cards that the agency may verify.
-    fn cards<'p>(&self, person: &'p Person) -> impl Iterator<Item = &'p Credential> {
-        let is_card = |it: &&Credential| {
-            carries_personal_id(it.r#type()) && self.permissions.may_check(it.r#type, "").is_ok()
+    /// See `FeedSubscription.card`.
+    fn state_of_card(&self, subscription: &SubscriptionRow, person: &Person) -> CredentialVerdict {
+        let Some(present) = present_card(&self.permissions, person, self.now_ms) else {
+            return CredentialVerdict::Unspecified;
         };
-        person.credentials.iter().filter(is_card)
+        if subscription.card_type == 0 {
+            return verdict_on(present, person, self.now_ms);
+        }
+        let is_noted = |it: &&Credential| {
+            (it.r#type, it.issued_on) == (subscription.card_type, subscription.card_issued_on)
+        };
+        let noted = cards(&self.permissions, person).find(is_noted);
+        noted.map_or(CredentialVerdict::Replaced, |card| verdict_on(card, person, self.now_ms))
     }
 
     fn invalidates_a_card(&self, before: &Person, after: &Person, at_ms: u64) -> bool {
         use CredentialVerdict::{InForce, Replaced, Revoked, Suspended, Undetermined, Unknown};
-        self.cards(before).any(|card| {
+        cards(&self.permissions, before).any(|card| {
             matches!(verdict_on(card, before, at_ms), InForce | Undetermined)
                 && matches!(verdict_on(card, after, at_ms), Revoked | Suspended | Replaced | Unknown)
         })
@@ -277,7 +289,7 @@ impl Scope {
                 || (was == Unknown && before.uid != after.uid && row.annuls.is_some()))
                 && verdict_on(card, after, row.written_at_ms) == InForce
         };
-        self.cards(after).any(is_restored).then_some(FeedEvent::CardRestored)
+        cards(&self.permissions, after).any(is_restored).then_some(FeedEvent::CardRestored)
     }
 }
 
@@ -291,11 +303,38 @@ pub(crate) fn is_other_home(map: &Map, before: &Person, after: &Person, row: &Pe
     old != new && (is_redated || !map.is_one_home(old, new))
 }
 
+/// The identity cards that an agency may verify.
+fn cards<'p>(permissions: &Permissions, person: &'p Person) -> impl Iterator<Item = &'p Credential> {
+    let is_card =
+        |it: &&Credential| carries_personal_id(it.r#type()) && permissions.may_check(it.r#type, "").is_ok();
+    person.credentials.iter().filter(is_card)
+}
+
+/// The one among them that is in force, or else the newest.
+pub(crate) fn present_card<'p>(
+    permissions: &Permissions,
+    person: &'p Person,
+    at_ms: u64,
+) -> Option<&'p Credential> {
+    cards(permissions, person).max_by_key(|card| {
+        let is_in_force = verdict_on(card, person, at_ms) == CredentialVerdict::InForce;
+        (is_in_force, card.issued_on.map(|day| (day.year, day.month, day.day)))
+    })
+}
+
 /// The verdict that a card gets if it is presented while the record has this version. A death has an event of its own.
 fn verdict_on(card: &Credential, holder: &Person, at_ms: u64) -> CredentialVerdict {
+    let today = date::day_in_viet_nam(at_ms);
     let holder = &Person { physical_status: None, ..holder.clone() };
     holder.credential(card.r#type, &card.number).map_or(CredentialVerdict::Unknown, |recorded| {
-        verdict_as_presented(holder, recorded, card.issued_on.as_ref(), &date::day_in_viet_nam(at_ms))
+        // A status that is recorded as of this month or year has begun.
+        let status_since = recorded.status_since.filter(|since| date::surely_before(&today, since));
+        verdict_as_presented(
+            holder,
+            &Credential { status_since, ..recorded.clone() },
+            card.issued_on.as_ref(),
+            &today,
+        )
     })
 }
 
@@ -305,6 +344,7 @@ fn left(subscription: &SubscriptionRow) -> FeedItem {
         change: Some(Change::Left(FeedLeave::default())),
         subscription: Some(FeedSubscription {
             reference: subscription.reference.clone(),
+            lost: subscription.lost,
             ..FeedSubscription::default()
         }),
         ..FeedItem::default()

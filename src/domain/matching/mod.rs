@@ -152,6 +152,32 @@ impl Verifier<'_> {
         claims.iter().zip(findings).map(|(claim, found)| found.verdict_on(claim.attribute)).collect()
     }
 
+    /// The verdicts from which an outcome follows, if they differ from those that `verify` has given. A claim that requires no
+    /// strength is judged at the weakest permitted one. A former commune is accepted for the one that it became a part of.
+    pub fn reconsider(
+        self,
+        person: &Person,
+        claims: &[Claim],
+        verdicts: &[AttributeVerdict],
+        verify: impl FnOnce(&[Claim]) -> Vec<AttributeVerdict>,
+    ) -> Option<Vec<AttributeVerdict>> {
+        let mut relaxed = None;
+        for (i, (claim, verdict)) in claims.iter().zip(verdicts).enumerate() {
+            let may_be_weak = verdict.verdict() == Verdict::NoMatch
+                && (claim.required_strength, claim.weakest_permitted) == (0, false)
+                && (self.weakest)(claim.attribute()) > MatchStrength::Canonical;
+            let may_be_former = may_be_weak || verdict.verdict() == Verdict::NotAvailable;
+            let successor =
+                may_be_former.then(|| places::in_recorded_commune(self.map, person, claim)).flatten();
+            if may_be_weak || successor.is_some() {
+                let value = successor.map(Value::Address).or_else(|| claim.value.clone());
+                relaxed.get_or_insert_with(|| claims.to_vec())[i] =
+                    Claim { value, weakest_permitted: true, ..claim.clone() };
+            }
+        }
+        relaxed.as_deref().map(verify)
+    }
+
     /// See [`verify_past`].
     pub fn verify_past(
         self,

@@ -5,14 +5,17 @@
 use std::borrow::Cow;
 
 use dancu_messages::api;
+use dancu_proto::json::word;
 use dancu_proto::registry::claim::Value;
-use dancu_proto::registry::{Address, Fact, MatchStrength, PartialDate, Person, TemporaryResidence, Verdict};
+use dancu_proto::registry::{
+    Address, Claim, Fact, MatchStrength, PartialDate, Person, PersonField, TemporaryResidence, Verdict,
+};
 
 use super::finding::{self, Comparison, Finding, Note};
 use super::profile::strength;
 use crate::date::surely_before;
 use crate::policy::is_unconfirmed;
-use crate::units::{Coverage, Map};
+use crate::units::{Coverage, Map, Relation, addresses};
 use crate::{text, validate};
 
 /// Compares a claim with any of the addresses in the record.
@@ -44,6 +47,19 @@ pub(super) fn stays<'a>(
         .filter(covers)
         .filter_map(|stay| stay.address.as_ref())
         .filter(move |it| !is_unconfirmed(map, person, it))
+}
+
+/// A claimed address with the recorded commune, if it has a former one that lies wholly within that. Cards keep such addresses.
+pub(super) fn in_recorded_commune(map: &'static Map, person: &Person, claim: &Claim) -> Option<Address> {
+    let (Some(Value::Address(claimed)), None) = (&claim.value, claim.on) else { return None };
+    let field = super::held_in(claim.attribute()).first()?;
+    let single = addresses(person).filter(|(name, _)| *name == word(*field)).map(|(_, it)| it);
+    let temporary = stays(map, person, None).filter(|_| *field == PersonField::TemporaryResidences);
+
+    let mut held = single.chain(temporary);
+    let held =
+        held.find(|held| map.is_recoded(claimed, held) && map.compare(claimed, held) == Relation::Within)?;
+    Some(Address { detail: claimed.detail.clone(), ..held.clone() })
 }
 
 /// The facts with the units that their homes had before a split was recorded for them; `None` if there are no such homes.

@@ -110,6 +110,7 @@ impl Subscriber {
             reference,
             subject: Some(subject.filter(|_| is_certain)?),
             until: Some(self.until),
+            only_if_confirmed: false,
         })
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use dancu_proto::registry::{Subject, SubjectResult};
+use dancu_proto::registry::{Attribute, Subject, SubjectResult, Subscription, SubscriptionResult};
 use dancu_ui::Failure;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
@@ -60,9 +60,13 @@ impl Verifier {
                 }
             }
         }
+        let mut subscribed = None;
         while cases.iter().any(|case| case.step != Step::Done) {
-            let questions =
+            let mut questions =
                 cases.iter_mut().enumerate().filter_map(|(at, case)| Some((at, case.question()?))).collect();
+            if subscribed.is_none() {
+                subscribed = Some(self.subscribe_at_once(&rows, &mut cases, &mut questions).await?);
+            }
             for (at, result) in self.ask(questions).await? {
                 cases[at].verified(result);
             }
@@ -91,23 +95,68 @@ impl Verifier {
         }
         findings.sort_by_key(|finding| finding.line);
         if let Some(subscriber) = &self.subscriber {
-            self.subscribe(subscriber, &rows, identities, &mut findings).await?;
+            self.subscribe(subscriber, &rows, identities, subscribed.unwrap_or_default(), &mut findings)
+                .await?;
         }
         Ok(findings)
     }
 
-    /// Subscribes to the first person of each row. `identities` are by line.
+    /// Sends as subscriptions the first questions that can settle who a row's person is, so that a confirmed person costs one call.
+    /// Removes the questions that this answers, and returns the results of the subscriptions by line.
+    async fn subscribe_at_once(
+        &self,
+        rows: &[Row],
+        cases: &mut [Case<'_>],
+        questions: &mut Vec<(usize, Subject)>,
+    ) -> Result<BTreeMap<u64, SubscriptionResult>, Failure> {
+        let Some(subscriber) = &self.subscriber else { return Ok(BTreeMap::new()) };
+        let rows: BTreeMap<u64, &Row> = rows.iter().map(|row| (row.line(), row)).collect();
+        let (mut positions, mut asked) = (Vec::new(), Vec::new());
+        for (at, subject) in questions.iter() {
+            let (case, line) = (&cases[*at], cases[*at].finding.line);
+            let has = |attribute| subject.claims.iter().any(|claim| claim.attribute() == attribute);
+            let is_decisive = has(Attribute::FullName)
+                && (has(Attribute::BirthDate) || case.reading.person.birth_date.is_none())
+                && case.repeats.is_empty()
+                && self.reader.people(line) == 1;
+            let Some(row) = rows.get(&line).filter(|_| is_decisive) else { continue };
+            positions.push(*at);
+            asked.push(Subscription {
+                reference: subscriber.reference(&self.reader, row)?,
+                subject: Some(subject.clone()),
+                until: Some(subscriber.until),
+                only_if_confirmed: true,
+            });
+        }
+        if asked.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+
+        let mut subscribed = BTreeMap::new();
+        for (at, result) in positions.into_iter().zip(self.registry.subscribe(&subscriber.feed, asked).await?)
+        {
+            if let Some(verification) = result.verification.clone().filter(|_| result.subscribed) {
+                cases[at].verified(verification);
+                subscribed.insert(cases[at].finding.line, result);
+            }
+        }
+        questions.retain(|(at, _)| !subscribed.contains_key(&cases[*at].finding.line));
+        Ok(subscribed)
+    }
+
+    /// Subscribes to the first person of each row that has no result yet. `identities` and `results` are by line.
     async fn subscribe(
         &self,
         subscriber: &Subscriber,
         rows: &[Row],
         mut identities: BTreeMap<u64, Subject>,
+        mut results: BTreeMap<u64, SubscriptionResult>,
         findings: &mut [Finding],
     ) -> Result<(), Failure> {
         let rows: BTreeMap<u64, &Row> = rows.iter().map(|row| (row.line(), row)).collect();
         let (mut lines, mut asked) = (Vec::new(), Vec::new());
-        for (finding, row) in findings.iter().filter_map(|finding| Some((finding, rows.get(&finding.line)?)))
-        {
+        let open = findings.iter().filter(|finding| !results.contains_key(&finding.line));
+        for (finding, row) in open.filter_map(|finding| Some((finding, rows.get(&finding.line)?))) {
             let reference = subscriber.reference(&self.reader, row)?;
             if let Some(subscription) =
                 subscriber.subscription(finding, reference, identities.remove(&finding.line))
@@ -116,12 +165,9 @@ impl Verifier {
                 asked.push(subscription);
             }
         }
-        let results = if asked.is_empty() {
-            Vec::new()
-        } else {
-            self.registry.subscribe(&subscriber.feed, asked).await?
-        };
-        let results: BTreeMap<u64, _> = lines.into_iter().zip(results).collect();
+        if !asked.is_empty() {
+            results.extend(lines.into_iter().zip(self.registry.subscribe(&subscriber.feed, asked).await?));
+        }
         for finding in findings {
             subscriptions::note(finding, results.get(&finding.line));
         }

@@ -7,8 +7,9 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use dancu_messages::{Message, api};
-use dancu_proto::registry::ErrorReason;
+use dancu_proto::registry::{ErrorReason, RequestContext, Write};
 use dancu_proto::status::Answer;
+use dancu_proto::store::command::Op;
 use dancu_proto::store::{Command, Reply, reply};
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -48,6 +49,14 @@ impl Shared {
             Some(context) => refer(&self.node, api::NodeNotAssigned { agency: &context.agency_id }),
             None => refer(&self.node, api::NODE_MAY_NOT_ADMINISTER),
         })
+    }
+
+    /// Whether the leader accepts from this node the writes of an agency that is assigned to no node.
+    pub(super) fn refers_no_agency(&self) -> bool {
+        let context = RequestContext { agency_id: "any agency".to_owned(), ..RequestContext::default() };
+        let write =
+            Command { context: Some(context), op: Some(Op::Write(Write::default())), ..Command::default() };
+        self.node.replica().is_ok_and(|replica| replica.trust.may_forward(&write))
     }
 
     /// Passes on a reply, unless it says that the command must come from another node.

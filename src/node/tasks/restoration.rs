@@ -160,6 +160,7 @@ fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
         invalidated_tokens,
         protected_again,
         lost_protections,
+        lost_subscriptions,
         unknown,
     } = withdrawn;
     let change = |kind: &str, id: &str, what: &str| LostChange {
@@ -189,6 +190,15 @@ fn lost_changes(withdrawn: &Withdrawn) -> Vec<LostChange> {
         change(&paper.kind, &person(&paper.person_uid), "suspended, ended or shortened later: valid again")
     });
     all.extend(abridged("documents", papers));
+    // The references are the agency's own data, so they are only counted here.
+    let subscriptions = lost_subscriptions.iter().map(|(feed, references)| {
+        change(
+            "subscriptions",
+            &format!("{} of feed {feed}", references.len()),
+            "begun later: lost with their people or their feed",
+        )
+    });
+    all.extend(abridged("subscriptions", subscriptions));
     all.extend(named("tokens", invalidated_tokens, "ended or replaced later: invalid"));
     let protected =
         protected_again.iter().map(|uid| change("protection", &person(uid), "ordered later: ordered again"));

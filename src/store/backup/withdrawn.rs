@@ -9,6 +9,7 @@
 //!   latest generation or deletion of a key wins. Agencies thus keep their tokens, and invalidated tokens stay invalid.
 //! - The restriction of provincial nodes is turned on again, assignments are narrowed again, and withdrawn receipt keys stay so.
 //! - People who were protected are protected again.
+//! - Subscriptions begin, are renewed and end again. One whose person was added later is marked as lost.
 //! - Agencies that were suspended are suspended again.
 //! - Consents that were withdrawn are withdrawn again, and so are administrative procedures (such as opening a bank account).
 //! - Access policies and officers that were taken away from an agency are taken away again. Token issuers get their newest keys.
@@ -32,6 +33,7 @@
 
 mod protections;
 mod restrictions;
+mod subscriptions;
 #[cfg(test)]
 mod tests;
 
@@ -76,6 +78,7 @@ pub struct Since {
     papers: Vec<Credential>,
     restricted: Vec<Restricted>,
     protected: Vec<protections::Protected>,
+    subscriptions: subscriptions::Changed,
     /// See [`revision_ranges`].
     revisions: Vec<(u64, u64)>,
     /// The rows of an older state come first.
@@ -114,6 +117,9 @@ pub struct Withdrawn {
     /// The former uids of the protected people who were added later. They are unprotected if they are registered again.
     #[serde(default)]
     pub lost_protections: Vec<u64>,
+    /// The references of the subscriptions whose person or feed was added later, by feed.
+    #[serde(default)]
+    pub lost_subscriptions: BTreeMap<String, Vec<String>>,
     /// Why this report may be incomplete; empty if it is complete.
     pub unknown: String,
 }
@@ -147,6 +153,7 @@ impl Since {
             papers: papers.into_iter().map(|(_, paper)| paper).collect(),
             restricted: state.changed_since(after.revision, Restricted::of)?,
             protected: protections::since(state, after.revision)?,
+            subscriptions: subscriptions::since(state, after.at_ms)?,
             revisions: revision_ranges(state),
             token_keys: state.token_key_rows()?,
             receipt_keys: state.receipt_keys()?,
@@ -166,6 +173,9 @@ impl Since {
         self.papers.extend(older.papers);
         self.restricted.extend(older.restricted);
         self.protected.extend(older.protected);
+        for (key, member) in older.subscriptions {
+            self.subscriptions.entry(key).or_insert(member);
+        }
         self.revisions.extend(older.revisions);
         self.token_keys.splice(..0, older.token_keys);
         self
@@ -186,6 +196,9 @@ impl Since {
         };
         let mut commands: Vec<(String, Command)> =
             self.node_commands(state)?.into_iter().map(|command| (String::new(), command)).collect();
+        let (of_subscriptions, lost) = subscriptions::commands(state, &self.subscriptions, self.time_ms)?;
+        commands.extend(of_subscriptions);
+        withdrawn.lost_subscriptions = lost;
         for agency in
             policies.agencies().filter(|agency| !agency.suspended && !defect::has(Defect::RevivedAccess))
         {

@@ -153,3 +153,44 @@ fn cluster_answers_curl_and_python_as_documented() {
     dev.interrupt();
     following.wait().unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn cluster_with_eight_restricted_provinces_takes_the_writes_of_a_stock_client() {
+    let cluster = Cluster::start(1, 8).await;
+    let addresses = cluster.fleet.client_addresses();
+    let (central, root) = (&addresses[0], cluster.certified.root().to_str().unwrap());
+    let run = |arguments: &[&str]| {
+        let (code, out, err) = ended(dancu(arguments).env("DANCU_ENDPOINTS", central).output().unwrap());
+        assert_eq!(code, 0, "{arguments:?}: {out}{err}");
+        out
+    };
+    api::registry(central).create_person(api::create("add", citizen(1))).await.unwrap();
+    run(&["policy", "apply", "cluster/policy.toml"]);
+    run(&["feed", "put", "cluster/customers.toml"]);
+    let issued: Value =
+        serde_json::from_str(&run(&["certs", "issue", "agency", "BANK01", "--folder", root, "--json"]))
+            .unwrap();
+    let bank = issued["tls"].as_str().unwrap();
+    let until = format!("{}-01-01", dancu_ui::time::today().year + 2);
+    run(&[
+        "verify",
+        &personal_id(1),
+        "--name",
+        &citizen(1).full_name(),
+        "--tls",
+        bank,
+        "--subscribe",
+        "customers",
+        "--reference",
+        "KH-1",
+        "--until",
+        &until,
+    ]);
+    run(&["cluster", "restrict"]);
+
+    let (target, year) = (format!("ipv4:{}", addresses.join(",")), dancu_ui::time::today().year + 3);
+    let mut renew = client("docs/examples/python/renew.py", &target, Path::new(bank), &year.to_string());
+    let (code, out, err) = ended(renew.args(["KH-1"; 32]).output().unwrap());
+    assert_eq!((code, out.matches("KH-1 renewed").count()), (0, 32), "{out}{err}");
+}

@@ -4,8 +4,8 @@
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import com.google.common.util.concurrent.ThreadFactoryBuilder;
-import com.google.protobuf.Empty;
 import com.google.protobuf.Int32Value;
+import com.google.protobuf.StringValue;
 import io.grpc.*;
 import io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.NettyChannelBuilder;
@@ -30,12 +30,17 @@ public final class Nodes {
 
     /** Connects to the nodes at "HOST:PORT", with the certificates in the directory. */
     public static ManagedChannel connect(String address, Path directory) throws SSLException {
+        return connect(address, directory, "");
+    }
+
+    /** Uses only the nodes at which this health service is serving. For writes, pass "all-writes". */
+    public static ManagedChannel connect(String address, Path directory, String health) throws SSLException {
         SslContext tls = GrpcSslContexts.forClient().protocols("TLSv1.3").ciphers(null)
                 .trustManager(directory.resolve("authority.pem").toFile())
                 .keyManager(directory.resolve("holder.pem").toFile(), directory.resolve("holder.key").toFile()).build();
         NameResolver.Factory resolver = new NameResolver.Factory() {
             @Override public String getDefaultScheme() { return "dancu"; }
-            @Override public NameResolver newNameResolver(URI target, NameResolver.Args args) { return new ReadyNodes(target, tls); }
+            @Override public NameResolver newNameResolver(URI target, NameResolver.Args args) { return new ReadyNodes(target, tls, health); }
         };
         return configure(NettyChannelBuilder.forTarget("dancu://" + address), tls)
                 .nameResolverFactory(resolver).defaultServiceConfig(SERVICE_CONFIG).enableRetry().build();
@@ -52,18 +57,20 @@ public final class Nodes {
      * node before keepalive does.
      */
     private static final class ReadyNodes extends NameResolver {
-        /** A HealthCheckResponse is encoded like an Int32Value, in which 1 means SERVING. */
-        private static final MethodDescriptor<Empty, Int32Value> CHECK = MethodDescriptor
-                .newBuilder(ProtoUtils.marshaller(Empty.getDefaultInstance()), ProtoUtils.marshaller(Int32Value.getDefaultInstance()))
+        /** A HealthCheckRequest is encoded like a StringValue, and the response like an Int32Value, in which 1 means SERVING. */
+        private static final MethodDescriptor<StringValue, Int32Value> CHECK = MethodDescriptor
+                .newBuilder(ProtoUtils.marshaller(StringValue.getDefaultInstance()), ProtoUtils.marshaller(Int32Value.getDefaultInstance()))
                 .setType(MethodDescriptor.MethodType.UNARY).setFullMethodName("grpc.health.v1.Health/Check").build();
 
         private final URI target;
         private final SslContext tls;
+        private final StringValue health;
         private final Map<InetAddress, ManagedChannel> probes = new HashMap<>();
         private final ScheduledExecutorService thread =
                 Executors.newSingleThreadScheduledExecutor(new ThreadFactoryBuilder().setDaemon(true).build());
 
-        ReadyNodes(URI target, SslContext tls) {
+        ReadyNodes(URI target, SslContext tls, String health) {
+            this.health = StringValue.of(health);
             this.target = target;
             this.tls = tls;
         }
@@ -90,7 +97,7 @@ public final class Nodes {
             Map<InetAddress, Future<Int32Value>> checks = new HashMap<>();
             CallOptions options = CallOptions.DEFAULT.withDeadlineAfter(2, SECONDS);
             probes.forEach((host, probe) ->
-                    checks.put(host, ClientCalls.futureUnaryCall(probe.newCall(CHECK, options), Empty.getDefaultInstance())));
+                    checks.put(host, ClientCalls.futureUnaryCall(probe.newCall(CHECK, options), health)));
             List<InetAddress> ready = checks.keySet().stream().filter(host -> isServing(checks.get(host))).toList();
             // If no node is ready, calls go to all of them, and fail with the nodes' own errors.
             var nodes = (ready.isEmpty() ? checks.keySet() : ready).stream().map(host -> new EquivalentAddressGroup(address(host)));

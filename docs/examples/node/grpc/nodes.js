@@ -26,19 +26,23 @@ const OPTIONS = {
   "grpc.max_reconnect_backoff_ms": 5000,
 };
 
-/** Connects a client of the class `Service` to the nodes at "HOST:PORT", with the certificates in `directory`. */
-export function connect(Service, address, directory) {
+/** Connects a client of the class `Service` to the nodes at "HOST:PORT", with the certificates in `directory`.
+ * For writes, pass "all-writes" as `health`. */
+export function connect(Service, address, directory, health = "") {
   const files = ["authority.pem", "holder.key", "holder.pem"].map((name) => readFileSync(`${directory}/${name}`));
   const credentials = grpc.credentials.createSsl(...files);
   const options = { ...OPTIONS, "grpc.service_config": JSON.stringify(SERVICE_CONFIG), "dancu.credentials": () => credentials };
+  options["dancu.health"] = health;
   return new Service(`dancu:///${address}`, credentials, options);
 }
 
 // The encoded HealthCheckResponse with the status SERVING.
 const SERVING = Buffer.from([8, 1]);
 
-function isServing(probe) {
-  const [request, unchanged, deadline] = [Buffer.alloc(0), (bytes) => bytes, Date.now() + 2000];
+function isServing(probe, health) {
+  // An encoded HealthCheckRequest: field 1 is the name.
+  const request = Buffer.concat([Buffer.from([10, health.length]), Buffer.from(health)]);
+  const [unchanged, deadline] = [(bytes) => bytes, Date.now() + 2000];
   return new Promise((resolve) => {
     probe.makeUnaryRequest("/grpc.health.v1.Health/Check", unchanged, unchanged, request, { deadline }, (error, response) => {
       resolve(!error && response.equals(SERVING));
@@ -51,7 +55,7 @@ class ReadyNodes {
   probes = new Map();
 
   constructor(target, listener, options) {
-    Object.assign(this, splitHostPort(target.path), { listener, credentials: options["dancu.credentials"]() });
+    Object.assign(this, splitHostPort(target.path), { listener, credentials: options["dancu.credentials"](), health: options["dancu.health"] });
   }
 
   static getDefaultAuthority() {
@@ -72,7 +76,7 @@ class ReadyNodes {
     if (this.run !== run) return;
     const hosts = found?.map(({ address }) => address) ?? [...this.probes.keys()];
     this.closeProbes(hosts);
-    const serving = await Promise.all(hosts.map((host) => isServing(this.probe(host))));
+    const serving = await Promise.all(hosts.map((host) => isServing(this.probe(host), this.health)));
     if (this.run !== run) return;
     // If no node is ready, calls go to all of them, and fail with the nodes' own errors.
     const chosen = serving.includes(true) ? hosts.filter((_, index) => serving[index]) : hosts;

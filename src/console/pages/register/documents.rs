@@ -192,7 +192,11 @@ mod tests {
             let all_match = verdict == CredentialVerdict::InForce && name == Verdict::Match;
             let (outcome, caveats) = match standing {
                 Standing::Unspecified => Default::default(),
-                _ => Caveats::NONE.with(Caveat::NotLiving, standing != Standing::Alive).conclude(all_match),
+                _ => Caveats::NONE
+                    .with(Caveat::NotLiving, standing != Standing::Alive)
+                    .document(verdict)
+                    .verdict(name)
+                    .to_fields(false),
             };
             let response = VerifyCredentialResponse {
                 outcome,
@@ -212,7 +216,7 @@ mod tests {
         let notice = |verdict, name| of_holder(Standing::Alive, verdict, name);
         let in_force = |standing| of_holder(standing, CredentialVerdict::InForce, Verdict::Match);
         assert!(notice(CredentialVerdict::InForce, Verdict::Match).contains("finding good"));
-        let (outcome, caveats) = Caveats::NONE.with(Caveat::UnderReview, true).conclude(true);
+        let (outcome, caveats) = Caveats::NONE.with(Caveat::UnderReview, true).to_fields(false);
         let (verdict, standing) = (CredentialVerdict::InForce.into(), Standing::Alive.into());
         let disputed = VerifyCredentialResponse {
             outcome,

@@ -90,7 +90,8 @@ pub(crate) fn align_move<V: View>(people: &Drafts<'_, V>, uid: u64, change: &mut
     let (person, all) = (people.get(uid), people.facts(uid));
     // A commune alone does not say that a new move stays in the same part of it.
     let present = person.permanent_residence.iter().chain(stays(person)).filter(|_| change.since.is_none());
-    let of_its_date = all.iter().filter(|it| it.annulled.is_none() && it.since.is_some() && it.since == change.since);
+    let of_its_date =
+        all.iter().filter(|it| it.annulled.is_none() && it.since.is_some() && it.since == change.since);
     let known = present.chain(of_its_date.filter_map(|it| it.address.as_ref()));
     align_with_any(people.map(), known, &all, change.to.as_mut()?)
 }

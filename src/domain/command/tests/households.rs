@@ -205,7 +205,7 @@ fn move_to_an_abolished_ward_needs_confirmation() {
     for (to, is_doubt) in [
         (old("00001"), true),
         (old("001"), true),
-        (at("99999", "Số 1"), true),
+        (old("99999"), true),
         (old("79"), false),
         (at("00070", "Số 1"), false),
     ] {

@@ -14,7 +14,8 @@ use crate::command::transaction::rosters::Rosters;
 use crate::command::view::{Decision, Effect, Step, Stop, View, decision};
 use crate::command::writes::trail::Trail;
 use crate::feed::roster;
-use crate::feed::subscriptions::{check_count, check_reference};
+use crate::feed::subscriptions::{check_count, check_reference, present_card};
+use crate::level::VERSION_7;
 
 /// The most references that one feed has for a person.
 const MAX_REFERENCES: usize = 8;
@@ -36,7 +37,7 @@ pub(crate) fn change<V: View>(
     if feed.max_subscriptions == 0 {
         return Stop::rejected(ErrorReason::FieldInvalid, "feed", api::FEED_WITHOUT_SUBSCRIPTIONS);
     }
-    let begins = asked.changes.iter().any(|change| change.person_uid != 0);
+    let begins = asked.changes.iter().any(|change| change.person_uid != 0 || change.renews);
     if begins {
         at.origin.permissions.may(Operation::Subscribe, "")?;
     }
@@ -66,35 +67,87 @@ fn apply<V: View>(
     at: &CommandContext<'_, V>,
     rosters: &mut Rosters<'_, V>,
     feed: &Feed,
-    SubscriptionChange { reference, person_uid, until_ms }: &SubscriptionChange,
+    change: &SubscriptionChange,
 ) -> Step<V, Option<u64>> {
+    let SubscriptionChange { reference, person_uid, until_ms, .. } = change;
     check_reference(reference, "reference")?;
     let (name, now_ms) = (roster::name_of(feed), at.counters.time_ms);
     let taken = || reject(ErrorReason::FieldInvalid, "reference", api::SUBSCRIPTION_REFERENCE_TAKEN);
     let (number, old) = rosters.find(&name, reference).map_err(Stop::View)?.ok_or_else(taken)?;
     let held = roster::subscription(&old, now_ms);
     let holder = held.map(|held| merges(at, held.records[0])).transpose()?.and_then(|mut all| all.pop());
-    let (subscription, until_ms, person) = if *person_uid == 0 {
+
+    let (mut subscription, person) = if let Some(later) = &change.restored {
+        (restored(at, later)?, None)
+    } else if change.renews {
+        let Some(held) = held else {
+            return Stop::rejected(ErrorReason::FieldInvalid, "subject", api::SUBSCRIPTION_NOT_RENEWABLE);
+        };
+        check_province(at, feed, holder.unwrap_or(0))?;
+        (held.clone(), holder)
+    } else if *person_uid == 0 {
         if held.is_none() {
             return Ok(None);
         }
-        (SubscriptionRow { reference: reference.clone(), ..SubscriptionRow::default() }, now_ms, holder)
+        (SubscriptionRow { reference: reference.clone(), ..SubscriptionRow::default() }, holder)
     } else {
         let records = merges(at, *person_uid)?;
         let person = records.last().copied();
         check_province(at, feed, person.unwrap_or(0))?;
         let subscription = match held {
             Some(_) if holder != person => return Err(taken().into()),
-            Some(_) if old.until_ms == *until_ms => return Ok(None),
             Some(held) => held.clone(),
             None => begin(at, rosters, feed, reference, records)?,
         };
-        (subscription, *until_ms, person)
+        (with_card(at, subscription, person.unwrap_or(0))?, person)
     };
-    let due_ms = Vec::from_iter((!subscription.records.is_empty()).then_some(until_ms));
+    if held == Some(&subscription) && old.until_ms == *until_ms {
+        return Ok(None);
+    }
+
+    let has_ended = subscription.records.is_empty();
+    if at.counters.level >= VERSION_7 && has_ended {
+        subscription.kept_until_ms = old.until_ms.max(*until_ms);
+    } else if at.counters.level >= VERSION_7 && held.is_some() {
+        subscription.renewed_at_ms = now_ms;
+    }
+    let (due_ms, until_ms) = if has_ended { (Vec::new(), now_ms) } else { (vec![*until_ms], *until_ms) };
     let member = RosterMember { sequence: 0, due_ms, until_ms, subscription: Some(subscription) };
     rosters.replace(&name, number, Some(member)).map_err(Stop::View)?;
     Ok(person)
+}
+
+/// Notes the identity card that a person has now, whose state the feed then reports.
+fn with_card<V: View>(
+    at: &CommandContext<'_, V>,
+    subscription: SubscriptionRow,
+    uid: u64,
+) -> Step<V, SubscriptionRow> {
+    if at.counters.level < VERSION_7 {
+        return Ok(subscription);
+    }
+    let row = at.view.person(uid).map_err(Stop::View)?;
+    let person = row.as_ref().and_then(|row| row.person.as_ref());
+    let card = person.and_then(|it| present_card(at.origin.permissions, it, at.counters.time_ms));
+    let (card_type, card_issued_on) = card.map(|it| (it.r#type, it.issued_on)).unwrap_or_default();
+    Ok(SubscriptionRow { card_type, card_issued_on, ..subscription })
+}
+
+/// A subscription of a later state, as it continues in a restored one. It is lost if that does not have its person.
+fn restored<V: View>(at: &CommandContext<'_, V>, later: &SubscriptionRow) -> Step<V, SubscriptionRow> {
+    if at.origin.permissions.agency().is_some() {
+        return Stop::rejected(ErrorReason::FieldInvalid, "restored", api::UNKNOWN_VALUE);
+    }
+    let Some(&uid) = later.records.first() else { return Ok(later.clone()) };
+    if at.view.person(uid).map_err(Stop::View)?.is_none() {
+        return Ok(SubscriptionRow {
+            reference: later.reference.clone(),
+            lost: true,
+            ..SubscriptionRow::default()
+        });
+    }
+    let since_revision = later.since_revision.min(at.counters.revision);
+    Ok(SubscriptionRow { records: merges(at, uid)?, since_revision, ..later.clone() })
 }
 
 /// Rejects a person whom the feed would not report, also for a renewal.
@@ -140,6 +193,7 @@ fn begin<V: View>(
         since_revision: at.counters.revision,
         since_ms,
         withheld_until_ms: if withheld_ms == 0 { 0 } else { since_ms + withheld_ms },
+        ..SubscriptionRow::default()
     })
 }
 

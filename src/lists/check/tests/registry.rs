@@ -209,12 +209,21 @@ impl Registry for Memory {
         Box::pin(async move {
             let (mut subscribed, mut wrong) = (self.subscribed.lock().await, self.wrong.lock().await);
             let subscribe = |asked: Subscription| {
+                let verification = self.result(asked.subject.unwrap(), &mut wrong);
+                let is_confirmed =
+                    verification.standing() == Standing::Alive && verification.caveats.is_empty();
+                let unconfirmed =
+                    reject(ErrorReason::NotConfirmed, "subject", api::SUBSCRIPTION_NOT_CONFIRMED);
                 let rejected = check_reference(&asked.reference, "subscriptions[0].reference").err();
-                if rejected.is_none() {
-                    let token = self.result(asked.subject.unwrap(), &mut wrong).resolution.unwrap().token;
-                    subscribed.insert(asked.reference, token.parse().unwrap());
+                let rejected = rejected.or((asked.only_if_confirmed && !is_confirmed).then_some(unconfirmed));
+                if let Some(resolution) = verification.resolution.as_ref().filter(|_| rejected.is_none()) {
+                    subscribed.insert(asked.reference, resolution.token.parse().unwrap());
                 }
-                SubscriptionResult { subscribed: rejected.is_none(), verification: None, rejected }
+                SubscriptionResult {
+                    subscribed: rejected.is_none(),
+                    verification: Some(verification),
+                    rejected,
+                }
             };
             Ok(asked.into_iter().map(subscribe).collect())
         })

@@ -9,3 +9,4 @@ subscription-reference-taken = this reference belongs to another person: unsubsc
 subscription-limit = the feed has its maximum of { $max } subscriptions
 subscription-person-limit = the feed has its maximum of { $max } references to this person
 word-subscribe = subscribe
+subscription-not-renewable = no subscription with this reference is in effect, so the person must be verified again

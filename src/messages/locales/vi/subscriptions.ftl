@@ -9,3 +9,4 @@ subscription-reference-taken = mã tham chiếu này thuộc về người khác
 subscription-limit = nguồn cấp đã có tối đa { $max } đăng ký theo dõi
 subscription-person-limit = nguồn cấp đã có tối đa { $max } mã tham chiếu cho người này
 word-subscribe = đăng ký theo dõi
+subscription-not-renewable = không có đăng ký nào với mã tham chiếu này còn hiệu lực, nên phải xác minh lại người này

@@ -181,7 +181,14 @@ impl Call {
         Box::pin(self.check_guess_budget(command)).await?;
         let policies = self.shared.node.policies()?;
         command.licensed = true;
-        self.charge_quota(policies.agency(id), command.writes().len().max(1) as u64).await
+        let calls = match &command.op {
+            // The verifications have been charged, and an agency must always be able to unsubscribe.
+            Some(Op::ChangeSubscriptions(asked)) => {
+                asked.changes.iter().filter(|change| change.renews).count()
+            }
+            _ => command.writes().len().max(1),
+        };
+        self.charge_quota(policies.agency(id), calls as u64).await
     }
 
     /// Copies the call for work that continues without the caller. The copy has the default deadline and no permits.

@@ -5,6 +5,7 @@
 //! | `""`, and each registry service | the node is ready, which means that it serves linearizable requests |
 //! | `stale` | the node serves stale reads |
 //! | `writes` | writes sent to the node can succeed |
+//! | `all-writes` | that holds for every agency, so the node is central or the cluster is not restricted |
 //! | ClusterAdmin | the server is running, so that operators can reach a node that has not joined a cluster yet |
 
 use std::sync::Arc;
@@ -34,6 +35,9 @@ const STALE: &str = "stale";
 
 /// The service name whose health reports whether writes can succeed.
 const WRITES: &str = "writes";
+
+/// The service name whose health reports whether the writes of every agency can succeed.
+const ALL_WRITES: &str = "all-writes";
 
 /// The health service, kept up to date until the server stops.
 pub(super) fn start(shared: &Arc<Shared>) -> HealthServer<impl Health> {
@@ -79,7 +83,7 @@ async fn follow(shared: Arc<Shared>, reporter: HealthReporter) {
     reporter.set_service_status(ADMIN, ServingStatus::Serving).await;
     let mut ticks = tokio::time::interval(PERIOD);
     let mut last = None;
-    let mut last_modes = [None; 2];
+    let mut last_modes = [None; 3];
     loop {
         let stopping = tokio::select! {
             biased;
@@ -87,8 +91,13 @@ async fn follow(shared: Arc<Shared>, reporter: HealthReporter) {
             _ = ticks.tick() => false,
         };
         let ready = if stopping { Err("the server is stopping".to_owned()) } else { shared.node.readiness() };
-        let modes = [(STALE, shared.node.serves_stale()), (WRITES, shared.node.serves_writes())];
-        let modes = modes.map(|(name, serves)| (name, serving(!stopping && serves.is_ok())));
+        let writes = shared.node.serves_writes().is_ok();
+        let modes = [
+            (STALE, shared.node.serves_stale().is_ok()),
+            (WRITES, writes),
+            (ALL_WRITES, writes && shared.refers_no_agency()),
+        ];
+        let modes = modes.map(|(name, serves)| (name, serving(!stopping && serves)));
         for (position, (name, status)) in modes.into_iter().enumerate() {
             if last_modes[position].replace(status) != Some(status) {
                 reporter.set_service_status(name, status).await;

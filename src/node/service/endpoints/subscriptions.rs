@@ -2,23 +2,26 @@
 //! those who passed. `feed` delivers their events.
 
 use dancu_domain::feed::{self, Scope, subscriptions};
-use dancu_domain::level::VERSION_6;
+use dancu_domain::level::{VERSION_6, VERSION_7};
 use dancu_messages::api;
 use dancu_proto::error::reject;
+use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    Attribute, ErrorReason, Rejection, RequestContext, SubjectResult, SubscribeRequest, SubscribeResponse,
-    SubscriptionResult, UnsubscribeRequest, UnsubscribeResponse, VerificationOutcome, WriteOutcome,
+    Attribute, AttributeVerdict, ErrorReason, Rejection, RequestContext, SubjectResult, SubscribeRequest,
+    SubscribeResponse, Subscription, SubscriptionResult, UnsubscribeRequest, UnsubscribeResponse, Verdict,
+    VerificationOutcome, WriteOutcome,
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
-use dancu_proto::store::{ChangeSubscriptions, SubscriptionChange};
+use dancu_proto::store::{ChangeSubscriptions, Command, SubscriptionChange};
 use dancu_runtime::machine::now_ms;
 use tonic::{Request, Response, Status};
 
 use super::verification::verify_all;
 use crate::service::call::Call;
 use crate::service::lookup::Lookup;
+use crate::service::read::AuthorizedView;
 use crate::service::{status, write};
 
 service! {
@@ -40,33 +43,17 @@ async fn subscribe(call: &Lookup, request: SubscribeRequest) -> Result<Subscribe
     }
     let (context, now_ms) = (feed::context(&feed, request.context.as_ref()), now_ms());
     Scope::new(feed, view.permissions().clone(), now_ms)?;
-    let (mut results, mut subjects, mut valid) = (Vec::new(), Vec::new(), Vec::new());
-    for (position, asked) in request.subscriptions.into_iter().enumerate() {
-        match subscriptions::check(&asked, now_ms) {
-            Ok(until_ms) => {
-                let subject = asked.subject.unwrap_or_default();
-                valid.push((position, !subject.card_qr.is_empty(), asked.reference, until_ms));
-                subjects.push(subject);
-                results.push(SubscriptionResult::default());
-            }
-            Err(why) => results.push(SubscriptionResult { rejected: Some(why), ..Default::default() }),
-        }
-    }
-    call.charge_quota(view.permissions().agency(), subjects.len() as u64).await?;
-    let (mut meta, mut changes, mut positions) = (call.meta_of_read(&view, 0), Vec::new(), Vec::new());
-    let may_verify_names = view.permissions().may_verify(&[Attribute::FullName], "subject.card_qr");
-    for ((position, is_card, reference, until_ms), (person_uid, verification)) in
-        valid.into_iter().zip(verify_all(call, view, subjects).await?)
-    {
-        // A card's claims are only those that the agency may verify.
-        let rejected = may_verify_names.clone().err().filter(|_| is_card).or_else(|| failure(&verification));
-        if rejected.is_none() {
-            changes.push(SubscriptionChange { reference, person_uid, until_ms });
-            positions.push(position);
-        }
-        results[position] =
-            SubscriptionResult { subscribed: false, verification: Some(verification), rejected };
-    }
+    // The referral precedes the verifications, which would cost quota and guesses.
+    let op = Op::ChangeSubscriptions(ChangeSubscriptions::default());
+    call.shared.check_forwarding(&Command {
+        context: Some(context.clone()),
+        op: Some(op),
+        ..Command::default()
+    })?;
+
+    let mut meta = call.meta_of_read(&view, 0);
+    let (mut results, accepted) = examine(call, view, request.subscriptions, now_ms).await?;
+    let (positions, changes): (Vec<_>, Vec<_>) = accepted.into_iter().unzip();
     if !changes.is_empty() {
         call.count_people_now().await?;
         let outcomes;
@@ -84,12 +71,80 @@ async fn subscribe(call: &Lookup, request: SubscribeRequest) -> Result<Subscribe
     Ok(SubscribeResponse { meta: Some(meta), results })
 }
 
-/// Why a verification does not permit a subscription.
-fn failure(verification: &SubjectResult) -> Option<Rejection> {
-    match &verification.missing {
-        Some(why) => Some(Rejection { field: "subject".to_owned(), ..why.clone() }),
-        None => (verification.outcome() == VerificationOutcome::NotConfirmed)
-            .then(|| reject(ErrorReason::NotConfirmed, "subject", api::SUBSCRIPTION_NOT_CONFIRMED)),
+/// Validates and verifies subscriptions. Returns a result for each, and the changes for those that pass, with their positions.
+async fn examine(
+    call: &Lookup,
+    view: AuthorizedView,
+    subscriptions: Vec<Subscription>,
+    now_ms: u64,
+) -> Result<(Vec<SubscriptionResult>, Vec<(usize, SubscriptionChange)>), Status> {
+    let mut results = vec![SubscriptionResult::default(); subscriptions.len()];
+    let (mut subjects, mut unverified, mut accepted) = (Vec::new(), Vec::new(), Vec::new());
+    for (position, asked) in subscriptions.into_iter().enumerate() {
+        let until_ms = match subscriptions::check(&asked, now_ms) {
+            Ok(until_ms) => until_ms,
+            Err(why) => {
+                results[position].rejected = Some(why);
+                continue;
+            }
+        };
+        let change =
+            SubscriptionChange { reference: asked.reference, until_ms, ..SubscriptionChange::default() };
+        if let Some(subject) = asked.subject {
+            let needs_name =
+                !matches!(subject.key.as_ref().and_then(|it| it.key.as_ref()), Some(Key::Token(_)));
+            unverified.push((position, change, Required { needs_name, confirmed: asked.only_if_confirmed }));
+            subjects.push(subject);
+        } else {
+            view.require_level(VERSION_7)?;
+            accepted.push((position, SubscriptionChange { renews: true, ..change }));
+        }
+    }
+    call.charge_quota(view.permissions().agency(), subjects.len() as u64).await?;
+
+    let may_verify_names = view.permissions().may_verify(&[Attribute::FullName], "subject.card_qr");
+    let cards: Vec<bool> = subjects.iter().map(|subject| !subject.card_qr.is_empty()).collect();
+    let verified = verify_all(call, view, subjects).await?.into_iter().zip(cards);
+    for ((position, change, required), ((person_uid, verification), is_card)) in
+        unverified.into_iter().zip(verified)
+    {
+        // A card's claims are only those that the agency may verify.
+        let rejected =
+            may_verify_names.clone().err().filter(|_| is_card).or_else(|| required.failure(&verification));
+        if rejected.is_none() {
+            accepted.push((position, SubscriptionChange { person_uid, ..change }));
+        }
+        results[position] =
+            SubscriptionResult { subscribed: false, verification: Some(verification), rejected };
+    }
+    accepted.sort_by_key(|(position, _)| *position);
+    Ok((results, accepted))
+}
+
+/// What a subscription requires of its verification.
+struct Required {
+    needs_name: bool,
+    confirmed: bool,
+}
+
+impl Required {
+    /// Why a verification does not permit the subscription.
+    fn failure(&self, verification: &SubjectResult) -> Option<Rejection> {
+        if let Some(why) = &verification.missing {
+            return Some(Rejection { field: "subject".to_owned(), ..why.clone() });
+        }
+        let has_passed = match verification.outcome() {
+            VerificationOutcome::Confirmed => true,
+            VerificationOutcome::NeedsReview => !self.confirmed,
+            _ => false,
+        };
+        // Without a contradiction, NO_MATCH is a match at a weaker strength.
+        let is_compared = |it: &AttributeVerdict| {
+            matches!(it.verdict(), Verdict::Match | Verdict::NoMatch)
+                && (!self.needs_name || it.attribute() == Attribute::FullName)
+        };
+        let is_accepted = has_passed && verification.verdicts.iter().any(is_compared);
+        (!is_accepted).then(|| reject(ErrorReason::NotConfirmed, "subject", api::SUBSCRIPTION_NOT_CONFIRMED))
     }
 }
 

@@ -100,8 +100,13 @@ impl AuthorizedView {
     /// See [`AuthorizedView::failed`].
     pub fn requests_about(&self, uid: u64) -> Result<Vec<String>, Status> {
         let row = self.state.row(&RequestsOfKey(uid)).map_err(|error| self.failed(&error))?;
-        let mut ids: Vec<_> =
-            row.unwrap_or_default().requests.into_iter().map(|request| request.id).collect();
+        let mut ids: Vec<_> = row
+            .unwrap_or_default()
+            .requests
+            .into_iter()
+            .filter(|it| !it.is_about_other)
+            .map(|it| it.id)
+            .collect();
         ids.sort_unstable();
         Ok(ids)
     }

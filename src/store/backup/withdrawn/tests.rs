@@ -1,5 +1,7 @@
 //! Tests that a restore does not revive consents and permissions that were withdrawn after the recovery target.
 
+mod subscriptions;
+
 use std::path::Path;
 
 use dancu_proto::registry::change_credential::Change;
@@ -232,6 +234,7 @@ fn changes_after_the_restored_instant_are_applied_again_or_listed() {
         invalidated_tokens: vec!["SHOP".to_owned()],
         protected_again: Vec::new(),
         lost_protections: Vec::new(),
+        lost_subscriptions: BTreeMap::new(),
         unknown: String::new(),
     };
     assert_eq!(withdrawn, expected);

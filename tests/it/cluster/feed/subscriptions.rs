@@ -76,8 +76,16 @@ async fn change(
             month: 1,
             day: 1,
         });
-        let asked = Subscription { reference: reference.clone(), subject, until };
-        if agency.subscribe("tax", vec![asked]).await.unwrap().results[0].subscribed {
+        let asked = Subscription { reference: reference.clone(), subject, until, ..Default::default() };
+        if agency.subscribe("tax", vec![asked.clone()]).await.unwrap().results[0].subscribed {
+            if random.random() {
+                let renewal = Subscription {
+                    subject: None,
+                    until: until.map(|day| PartialDate { month: 6, ..day }),
+                    ..asked
+                };
+                agency.subscribe("tax", vec![renewal]).await.unwrap();
+            }
             subscribed.insert(reference.clone(), uid);
             return reference;
         }

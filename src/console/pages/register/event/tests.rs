@@ -226,7 +226,10 @@ async fn confirmation_page_shows_the_verdict_on_a_scanned_card() {
         let response = VerifyCredentialResponse {
             verdict: verdict.into(),
             all_match,
-            outcome: dancu_domain::outcome::Caveats::NONE.conclude(all_match).0,
+            outcome: dancu_domain::outcome::Caveats::NONE
+                .with(dancu_proto::registry::Caveat::Mismatch, !all_match)
+                .to_fields(false)
+                .0,
             standing: Standing::Alive.into(),
             ..Default::default()
         };

@@ -1,11 +1,12 @@
 //! Compares records over time: which reported fields a step corrects, and whether a write is outdated.
 
 use dancu_messages::api;
+use dancu_proto::json::Words as _;
 use dancu_proto::registry::write::Write as Op;
 use dancu_proto::registry::{
     ChangeRequestKind as Kind, ErrorReason, Person, PersonField, ResidenceKind, Write,
 };
-use dancu_proto::store::PersonRow;
+use dancu_proto::store::{PersonRow, ProposedChange};
 
 use super::files::Filed;
 use super::follow::move_of;
@@ -14,6 +15,8 @@ use crate::command::events::stay;
 use crate::command::transaction::context::Applied;
 use crate::command::transaction::redacted::Redacted;
 use crate::command::view::{Effect, Step, Stop, View, revision_of, uid_of};
+use crate::level::VERSION_7;
+use crate::protection::{Redaction, WHEREABOUTS};
 use crate::{access, date, facts, requests};
 
 impl<V: View> Desk<'_, '_, V> {
@@ -36,6 +39,28 @@ impl<V: View> Desk<'_, '_, V> {
         corrected::<V>(filed, |field| {
             is_merge || past.contains(&field) || access::differs(field, &before, &after)
         })
+    }
+
+    /// The fields that a proposed write would change. Every verifier sees these marks, so they omit what a protection may hide.
+    pub(super) fn proposed_changes(&self, applied: &Applied) -> Vec<ProposedChange> {
+        let today = date::day_in_viet_nam(self.at.counters.time_ms);
+        let change = |effect: &Effect| {
+            let Effect::PutPerson { row, previous: Some(previous) } = effect else { return None };
+            let (before, after) = previous.person.as_ref().zip(row.person.as_ref())?;
+            let is_protected = [before, after].iter().any(|it| Redaction::of(it, &today).is_active());
+            let is_marked = |field: &PersonField| match field {
+                PersonField::PhysicalStatus => {
+                    before.standing() != after.standing() || before.merged_into != after.merged_into
+                }
+                field => {
+                    !(is_protected && WHEREABOUTS.contains(field)) && access::differs(*field, before, after)
+                }
+            };
+            let all = PersonField::NUMBERS.iter().filter_map(|number| PersonField::try_from(*number).ok());
+            let fields: Vec<_> = all.filter(is_marked).map(i32::from).collect();
+            (!fields.is_empty()).then_some(ProposedChange { person_uid: before.uid, fields })
+        };
+        applied.effects.iter().filter(|_| self.at.counters.level >= VERSION_7).filter_map(change).collect()
     }
 
     /// The fields whose past has changed from a revision on, unless a protection hides something from the caller.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use dancu_proto::registry::{
     ChangeRequest, ChangeRequestKind as Kind, ChangeRequestState as State, Person, RequestContext,
 };
-use dancu_proto::store::{Blank, ChangeRequestRow, OpenRequest, PersonRequestsRow};
+use dancu_proto::store::{Blank, ChangeRequestRow, OpenRequest, PersonRequestsRow, ProposedChange};
 use dancu_sha256::Sha256;
 
 use crate::command::view::RowAccess as _;
@@ -66,7 +66,11 @@ impl<'a, V: View> Files<'a, V> {
 
     /// The open requests about a person.
     pub fn about(&self, uid: u64) -> Step<V, Vec<Filed>> {
-        self.marks(uid)?.iter().filter_map(|open| self.get(&open.id).transpose()).collect()
+        self.marks(uid)?
+            .iter()
+            .filter(|open| !open.is_about_other)
+            .filter_map(|open| self.get(&open.id).transpose())
+            .collect()
     }
 
     /// The number of open requests that an agency has submitted.
@@ -114,7 +118,15 @@ impl<'a, V: View> Files<'a, V> {
         for queue in before.symmetric_difference(&after) {
             self.put(&QueuedKey { queue, id: &request.id }, after.contains(queue).then_some(Blank {}));
         }
-        self.mark(&request)?;
+        // The marks of an earlier proposal are removed along with those of a decided one.
+        let earlier = self.get(&request.id)?.map(|it| it.row.changes).unwrap_or_default();
+        if request.state() != State::AwaitingApproval {
+            row.changes.clear();
+        }
+        let changed = earlier.iter().chain(&row.changes).map(|change| change.person_uid);
+        for uid in changed.chain([request.person_uid]).collect::<BTreeSet<_>>() {
+            self.mark(uid, &request, &row.changes)?;
+        }
         (row.queues, row.request) = (after.into_iter().collect(), Some(request.clone()));
         self.put(&ChangeRequestKey(&request.id), Some(row.into()));
         Ok(request)
@@ -131,26 +143,32 @@ impl<'a, V: View> Files<'a, V> {
         Ok(queues)
     }
 
-    /// Updates the list of the open requests about the request's person.
-    fn mark(&mut self, request: &ChangeRequest) -> Step<V> {
-        if request.person_uid == 0 {
+    /// Updates what a person's list of open requests says about one request. `changes` are those of its proposed write.
+    fn mark(&mut self, uid: u64, request: &ChangeRequest, changes: &[ProposedChange]) -> Step<V> {
+        if uid == 0 {
             return Ok(());
         }
-        let mut requests = self.marks(request.person_uid)?;
+        let is_about_other = uid != request.person_uid;
+        let is_accepted = request.state() != State::Reported && !is_about_other;
+        let reported = uncorrected(request).filter(|_| is_accepted).map(i32::from);
+        let proposed =
+            changes.iter().filter(|it| it.person_uid == uid).flat_map(|it| it.fields.iter().copied());
+        let under_review: Vec<_> = reported.chain(proposed).collect();
+
+        let mut requests = self.marks(uid)?;
         requests.retain(|open| open.id != request.id);
-        if is_open(request) {
-            let is_accepted = request.state() != State::Reported;
-            let under_review = uncorrected(request).filter(|_| is_accepted).map(i32::from).collect();
-            requests.push(OpenRequest { id: request.id.clone(), under_review });
+        if is_open(request) && (!is_about_other || !under_review.is_empty()) {
+            requests.push(OpenRequest { id: request.id.clone(), under_review, is_about_other });
         }
         let row = (!requests.is_empty()).then_some(PersonRequestsRow { requests });
-        self.put(&RequestsOfKey(request.person_uid), row);
+        self.put(&RequestsOfKey(uid), row);
         Ok(())
     }
 
     /// Moves a request from its person to another record.
     pub fn reassign(&mut self, mut filed: Filed, uid: u64) -> Step<V> {
-        self.mark(&ChangeRequest { state: State::Withdrawn.into(), ..filed.request.clone() })?;
+        let withdrawn = ChangeRequest { state: State::Withdrawn.into(), ..filed.request.clone() };
+        self.mark(withdrawn.person_uid, &withdrawn, &[])?;
         filed.request.person_uid = uid;
         self.save(filed).map(drop)
     }

@@ -209,9 +209,10 @@ impl<V: View> Desk<'_, '_, V> {
         let (at, stamp) = (self.at, self.at.write_context(0));
         let mut filed;
         if let Some(write) = &asked.write {
-            self.check_proposal(write)?;
+            let applied = self.check_proposal(write)?;
             filed = self.actor.open(&self.files, Kind::Proposal, people_of(at.view, &stamp, write)?)?;
             self.actor.propose(&mut filed, write.clone(), "");
+            filed.row.changes = self.proposed_changes(&applied);
         } else {
             let permissions = at.origin.permissions;
             permissions.may(Operation::Report, "")?;
@@ -245,10 +246,10 @@ impl<V: View> Desk<'_, '_, V> {
     }
 
     /// Checks that the caller could make a write now, if it needed no approval.
-    fn check_proposal(&self, write: &Write) -> Taken<V, ()> {
+    fn check_proposal(&self, write: &Write) -> Taken<V, Applied> {
         self.at.origin.permissions.may_do(write, "")?;
         self.check_officer()?;
-        self.evaluate(write, self.actor.context, None)?.map(drop).map_err(Refused::Write)
+        self.evaluate(write, self.actor.context, None)?.map(|(applied, _)| applied).map_err(Refused::Write)
     }
 
     fn check_officer(&self) -> Result<(), Rejection> {
@@ -359,6 +360,7 @@ impl<V: View> Desk<'_, '_, V> {
         if needs_approval {
             self.check_officer()?;
             self.actor.propose(&mut filed, write.clone(), &asked.note);
+            filed.row.changes = self.proposed_changes(&applied);
             return Ok((filed, None));
         }
         self.actor.settle(&mut filed, Action::Correct, &asked.note, corrected);

@@ -170,7 +170,7 @@ impl Register {
             let person = record(self, request.person_uid);
             let is_marked = |uid| {
                 matches!(self.row(&PolicyKey::RequestsOf(uid)),
-                    Some(Row::RequestsOf(row)) if row.requests.iter().any(|open| open.id == request.id))
+                    Some(Row::RequestsOf(row)) if row.requests.iter().any(|open| open.id == request.id && !open.is_about_other))
             };
             for uid in self.persons.keys() {
                 assert_eq!(is_marked(*uid), is_open(request) && *uid == person.uid, "{request:?}");
@@ -437,4 +437,23 @@ fn protecting_agency_reviews_only_protected_people_and_no_outdated_move() {
     let id = r.requests().into_iter().find(|request| request.person_uid == 3).unwrap().id;
     assert_eq!(r.step(GUARD, &id, Action::Approve), Err(ErrorReason::ChangeRequestState));
     assert_eq!(record(&r, 3).permanent_residence, home("00008"));
+}
+
+#[test]
+fn proposal_marks_the_fields_that_it_would_change_until_it_is_decided() {
+    use crate::command::view::RowAccess as _;
+    let is_disputed = |r: &Register, uid| {
+        let Ok(row) = requests::RequestsOfKey(uid).read(r);
+        let open = row.unwrap_or_default().requests;
+        open.iter().any(|it| it.under_review().any(|field| field == PersonField::PhysicalStatus))
+    };
+    for (write, disputed) in [(dies(2), [false, true]), (life_events::merge(1, 2), [false, true])] {
+        for (who, action) in [(CLERK, Action::Withdraw), (CHIEF, Action::Reject), (CHIEF, Action::Approve)] {
+            let mut r = registry();
+            let id = r.propose(CLERK, write.clone()).unwrap().id;
+            assert_eq!([1, 2].map(|uid| is_disputed(&r, uid)), disputed);
+            r.ask(who, command::Op::DecideChangeRequest(step(&id, action).into())).unwrap();
+            assert_eq!([1, 2].map(|uid| is_disputed(&r, uid)), [false; 2], "{action:?}");
+        }
+    }
 }

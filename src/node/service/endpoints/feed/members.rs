@@ -59,7 +59,8 @@ impl Page<'_> {
                 cursor.next_uid = member;
                 break;
             };
-            items.extend(item.filter(|item| matches!(item.change, Some(Change::Person(_)))));
+            let is_lost = |item: &FeedItem| item.subscription.as_ref().is_some_and(|it| it.lost);
+            items.extend(item.filter(|item| matches!(item.change, Some(Change::Person(_))) || is_lost(item)));
         }
         Ok(items)
     }

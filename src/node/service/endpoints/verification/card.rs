@@ -1,14 +1,15 @@
 //! The document by which a request identifies a person: the QR code of an identity card, or a key that is a document's number.
 
-use dancu_domain::credential::verdict_as_presented;
+use dancu_domain::credential::{is_renewal_due, verdict_as_presented};
+use dancu_domain::outcome::Caveats;
 use dancu_domain::policy::{Permissions, budget};
 use dancu_domain::{card, date};
 use dancu_messages::api;
 use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
-    Claim, CredentialKey, CredentialType, CredentialVerdict, ErrorReason, PartialDate, Person, PersonKey,
-    Rejection, Subject, claim,
+    Caveat, Claim, CredentialKey, CredentialType, CredentialVerdict, ErrorReason, PartialDate, Person,
+    PersonKey, Rejection, Subject, claim,
 };
 use dancu_runtime::machine::now_ms;
 use tonic::Status;
@@ -58,14 +59,15 @@ pub fn is_presented(key: Option<&PersonKey>, card_qr: &str) -> bool {
     !card_qr.is_empty() || matches!(key, Some(PersonKey { key: Some(Key::Credential(_)) }))
 }
 
-/// Returns what VerifyCredential would say today about that document, or UNSPECIFIED if the agency may not ask. `holder` must be
+/// Adds to `caveats` what VerifyCredential would say today about that document, if the agency may ask. `holder` must be
 /// the whole record. The inner error is `GUESS_BUDGET`.
 pub fn check(
     view: &AuthorizedView,
     key: Option<&PersonKey>,
     card_qr: &str,
     holder: &Person,
-) -> Result<Result<(CredentialVerdict, FailedAttempts), Rejection>, Status> {
+    caveats: Caveats,
+) -> Result<Result<(Caveats, FailedAttempts), Rejection>, Status> {
     let (mut keys, issued_on) = match (card::parse(card_qr, ""), key.and_then(|key| key.key.as_ref())) {
         (Ok(card), _) => (keys(&card.personal_id), Some(card.issued_on)),
         (_, Some(Key::Credential(key))) => (vec![key.clone()], None),
@@ -74,15 +76,18 @@ pub fn check(
     keys.retain(|key| view.permissions().may_check(key.r#type, "").is_ok());
     let today = date::day_in_viet_nam(now_ms());
     let recorded = keys.iter().filter_map(|key| holder.credential(key.r#type, &key.number));
-    let verdicts = recorded
-        .map(|it| (verdict_as_presented(holder, it, issued_on.as_ref(), &today), it.issued_on == issued_on));
-    let Some((verdict, _)) = verdicts.min_by_key(|(verdict, is_same)| misfit(*verdict, *is_same)) else {
+    let verdicts = recorded.map(|it| (verdict_as_presented(holder, it, issued_on.as_ref(), &today), it));
+    let Some((verdict, document)) =
+        verdicts.min_by_key(|(verdict, it)| misfit(*verdict, it.issued_on == issued_on))
+    else {
         let verdict =
             if keys.is_empty() { CredentialVerdict::Unspecified } else { CredentialVerdict::Unknown };
-        return Ok(Ok((verdict, FailedAttempts::default())));
+        return Ok(Ok((caveats.document(verdict), FailedAttempts::default())));
     };
     let verdict = as_far_as_known(view, holder, verdict, &today)?;
-    Ok(wrong_date(view, holder.uid, verdict, issued_on)?.map(|wrong| (verdict, wrong)))
+    let is_due = verdict == CredentialVerdict::InForce && is_renewal_due(holder, document, &today);
+    let caveats = caveats.document(verdict).with(Caveat::RenewalDue, is_due);
+    Ok(wrong_date(view, holder.uid, verdict, issued_on)?.map(|wrong| (caveats, wrong)))
 }
 
 /// Sets the key of a subject that has a QR code, and puts the card's claims before the caller's. Returns the number of claims that

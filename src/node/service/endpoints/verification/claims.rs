@@ -192,38 +192,41 @@ fn judge(
     ResolvedPerson { person, resolution, standing, .. }: ResolvedPerson,
 ) -> Result<Result<(SubjectResult, FailedAttempts), Rejection>, Status> {
     let (key, disputed) = (subject.key.as_ref(), view.under_review(person.uid)?);
-    let (verdicts, claims_match, mut wrong) =
-        match compare_within_budget(view, &person, &subject.claims, disputed)? {
-            Ok(comparison) => comparison,
-            Err(refused) => return Ok(Err(refused)),
-        };
+    let mut compared = match compare_within_budget(view, &person, &subject.claims, disputed)? {
+        Ok(comparison) => comparison,
+        Err(refused) => return Ok(Err(refused)),
+    };
+    let (by_token, knows_person) = (disclosure::is_token(key), compared.judged().iter().any(is_match));
     let skipped = card::skipped(&subject.card_qr, view.permissions());
     let (mut caveats, mut relied_on) = (view.caveats().skipped(&skipped), outcome::field_of(key));
     if card::is_presented(key, &subject.card_qr) {
         // Like the standing, the state of a document is only for a caller who knows its holder.
-        let mut verdict = CredentialVerdict::Unspecified;
-        if claims_match {
-            (verdict, wrong) = match card::check(view, key, &subject.card_qr, &person)? {
+        if knows_person && !compared.is_contradicted() {
+            (caveats, compared.wrong) = match card::check(view, key, &subject.card_qr, &person, caveats)? {
                 Ok(checked) => checked,
                 Err(refused) => return Ok(Err(refused)),
             };
+        } else {
+            caveats = caveats.document(CredentialVerdict::Unspecified);
         }
-        (caveats, relied_on) = (caveats.document(verdict), relied_on.with(PersonField::Credentials));
+        relied_on = relied_on.with(PersonField::Credentials);
     }
-    access_record.set_verdicts(person.uid, &verdicts);
-    let (all_match, by_token) = (
-        claims_match && disclosure::accepts(view.permissions(), standing, &resolution),
-        disclosure::is_token(key),
-    );
-    let standing = disclosure::standing(standing, by_token || verdicts.iter().any(is_match));
-    let caveats = caveats.claims(&subject.claims, &verdicts, person.birth_date, today());
-    let (outcome, caveats) =
-        caveats.person(standing, resolution.cancelled, disputed, relied_on).conclude(all_match);
+    access_record.set_verdicts(person.uid, &compared.verdicts);
+
+    let all_match = compared.all_match() && disclosure::accepts(view.permissions(), standing, &resolution);
+    let standing = disclosure::standing(standing, by_token || knows_person);
+    let (outcome, caveats) = caveats
+        .claims(&subject.claims, compared.judged(), person.birth_date, today())
+        .person(standing, resolution.cancelled, disputed, relied_on)
+        .identity(&subject.claims, compared.judged(), by_token)
+        .to_fields(view.permissions().requires_living());
+    let has_succeeded = all_match || caveats.is_empty();
+    let Comparison { verdicts, wrong, .. } = compared;
     let result = SubjectResult {
         all_match,
         standing: standing.into(),
         verdicts,
-        resolution: Some(disclosure::resolution(resolution, all_match || by_token)),
+        resolution: Some(disclosure::resolution(resolution, has_succeeded || by_token)),
         record_revision: view.permissions().known(person.record_revision),
         missing: None,
         guesses: None,
@@ -243,7 +246,8 @@ fn missing(position: usize, why: Rejection) -> SubjectResult {
         "" => format!("subjects[{position}]"),
         field => format!("subjects[{position}].{field}"),
     };
-    let (outcome, caveats) = Caveats::NONE.with(Caveat::NotCompared, true).conclude(false);
+    let (outcome, caveats) =
+        Caveats::NONE.with(Caveat::NotCompared, true).with(Caveat::NotIdentified, true).to_fields(false);
     SubjectResult { missing: Some(Rejection { field, ..why }), outcome, caveats, ..SubjectResult::default() }
 }
 
@@ -264,8 +268,30 @@ pub async fn charge_wrong_claims(
     }
 }
 
-/// The verdicts on a person, whether all of them are MATCH, and the failed attempts.
-type Comparison = (Vec<AttributeVerdict>, bool, FailedAttempts);
+/// The result of comparing claims with a person.
+#[derive(Default)]
+pub struct Comparison {
+    /// The verdicts of the response.
+    pub verdicts: Vec<AttributeVerdict>,
+    /// See [`matching::Verifier::reconsider`].
+    pub reconsidered: Option<Vec<AttributeVerdict>>,
+    pub wrong: FailedAttempts,
+}
+
+impl Comparison {
+    /// The verdicts on which the outcome and the guess budget depend.
+    pub fn judged(&self) -> &[AttributeVerdict] {
+        self.reconsidered.as_deref().unwrap_or(&self.verdicts)
+    }
+
+    pub fn all_match(&self) -> bool {
+        self.verdicts.iter().all(is_match)
+    }
+
+    fn is_contradicted(&self) -> bool {
+        self.judged().iter().any(|verdict| verdict.verdict() == Verdict::NoMatch)
+    }
+}
 
 /// Compares claims about a person, provided that the agency has guess budget left. `disputed` are the fields under review.
 ///
@@ -281,29 +307,26 @@ pub fn compare_within_budget(
     if let Err(refused) = view.has_guesses_left(person.uid)? {
         return Ok(Err(refused));
     }
-    let mut verdicts = compare(view, person, claims)?;
-    for verdict in verdicts.iter_mut().filter(|it| it.verdict() != Verdict::NotPermitted) {
+    let mut compared = compare(view, person, claims)?;
+    let all = compared.verdicts.iter_mut().chain(compared.reconsidered.iter_mut().flatten());
+    for verdict in all.filter(|it| it.verdict() != Verdict::NotPermitted) {
         let mut fields = matching::held_in(verdict.attribute()).iter().chain(&[PersonField::PhysicalStatus]);
         verdict.under_review = fields.any(|field| disputed.has(*field));
     }
-    let all_match = verdicts.iter().all(is_match);
-    let mut wrong = FailedAttempts::default();
-    if verdicts.iter().any(|verdict| verdict.verdict() == Verdict::NoMatch) {
+    if compared.is_contradicted() {
+        let mut wrong = FailedAttempts::default();
         match view.earlier_attempts(person.uid)? {
-            Ok(known) => wrong.note(person.uid, claims, &verdicts, &known),
+            Ok(known) => wrong.note(person.uid, claims, compared.judged(), &known),
             Err(refused) => return Ok(Err(refused)),
         }
+        compared.wrong = wrong;
     }
-    Ok(Ok((verdicts, all_match, wrong)))
+    Ok(Ok(compared))
 }
 
 /// Returns the verdicts in the order of the claims. Claims that the agency may not verify are excluded from the comparison, because
 /// name parts are compared jointly and could leak information about those claims.
-fn compare(
-    view: &AuthorizedView,
-    person: &Person,
-    claims: &[Claim],
-) -> Result<Vec<AttributeVerdict>, Status> {
+fn compare(view: &AuthorizedView, person: &Person, claims: &[Claim]) -> Result<Comparison, Status> {
     let (permissions, level) = (view.permissions(), view.level());
     let weakest = |attribute| permissions.weakest(attribute).unwrap_or_default();
     let verifier = matching::Verifier { weakest: &weakest, level, map: permissions.map() };
@@ -314,19 +337,25 @@ fn compare(
             || (person.permanent_residence.is_none() && claim.attribute() == Attribute::PermanentResidence)
     };
     let is_plain = |claim: &Claim| !is_of_facts(claim) && permissions.permits(claim);
-    if claims.iter().all(is_plain) {
-        return Ok(verifier.verify(person, claims, Some(today)));
-    }
-    let plain: Vec<Claim> = claims.iter().filter(|claim| is_plain(claim)).cloned().collect();
-    let mut judged = verifier.verify(person, &plain, Some(today)).into_iter();
     let needs_facts = claims.iter().any(|claim| is_of_facts(claim) && permissions.permits(claim));
     let (facts, born) = if needs_facts { view.facts(person.uid, &today)? } else { Default::default() };
-    let verdict = |claim: &Claim| match claim.on {
-        _ if !permissions.permits(claim) => not_permitted(permissions, claim),
-        _ if is_of_facts(claim) => verifier.verify_past((&facts, born), claim, &today),
-        _ => judged.next().unwrap_or_default(),
+
+    let verify = |claims: &[Claim]| {
+        if claims.iter().all(is_plain) {
+            return verifier.verify(person, claims, Some(today));
+        }
+        let plain: Vec<Claim> = claims.iter().filter(|claim| is_plain(claim)).cloned().collect();
+        let mut of_plain = verifier.verify(person, &plain, Some(today)).into_iter();
+        let verdict = |claim: &Claim| match claim.on {
+            _ if !permissions.permits(claim) => not_permitted(permissions, claim),
+            _ if is_of_facts(claim) => verifier.verify_past((&facts, born), claim, &today),
+            _ => of_plain.next().unwrap_or_default(),
+        };
+        claims.iter().map(verdict).collect()
     };
-    Ok(claims.iter().map(verdict).collect())
+    let verdicts = verify(claims);
+    let reconsidered = verifier.reconsider(person, claims, &verdicts, verify);
+    Ok(Comparison { verdicts, reconsidered, wrong: FailedAttempts::default() })
 }
 
 fn not_permitted(permissions: &Permissions, claim: &Claim) -> AttributeVerdict {

@@ -3,8 +3,7 @@
 use dancu_domain::card::{self, Card};
 use dancu_domain::command::Alias;
 use dancu_domain::date::surely_before;
-use dancu_domain::fields::Fields;
-use dancu_domain::outcome::Caveats;
+use dancu_domain::outcome::{self, Caveats};
 use dancu_domain::policy::Permissions;
 use dancu_domain::{credential, validate};
 use dancu_messages::{Message, api};
@@ -12,13 +11,14 @@ use dancu_proto::error::{localizable, reject};
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::{
     AttributeVerdict, Caveat, Claim, Credential, CredentialKey, CredentialType, CredentialVerdict,
-    ErrorReason, Operation, PartialDate, PersonField, Rejection, Verdict, VerifyCredentialRequest,
+    ErrorReason, Operation, PartialDate, Rejection, Verdict, VerifyCredentialRequest,
     VerifyCredentialResponse,
 };
 use tonic::Status;
 
 use super::card::{keys as card_keys, misfit, replaced_by_qr, skipped, wrong_date};
-use super::{claims, disclosure};
+use super::claims::{self, Comparison};
+use super::disclosure;
 use crate::service::budget::FailedAttempts;
 use crate::service::endpoints::credentials::as_far_as_known;
 use crate::service::lookup::Lookup;
@@ -179,27 +179,41 @@ fn judge(
         return Ok((unknown(call, view, request, false), wrong_date));
     }
     let disputed = view.under_review(person.uid)?;
-    let (holder_verdicts, claims_match, wrong) = if may_concern_former_owner(request, &document, verdict) {
-        (request.holder_claims.iter().map(not_compared).collect(), false, FailedAttempts::default())
+    let is_former = may_concern_former_owner(request, &document, verdict);
+    let compared = if is_former {
+        Comparison {
+            verdicts: request.holder_claims.iter().map(not_compared).collect(),
+            ..Comparison::default()
+        }
     } else {
         claims::compare_within_budget(view, &person, &request.holder_claims, disputed)?
             .map_err(|refused| view.refusal(&refused))?
     };
-    let matches = claims_match && verdict == InForce;
+    let matches = !is_former && compared.all_match() && verdict == InForce;
     let all_match = matches && disclosure::accepts(view.permissions(), standing, &resolution);
     call.access_record.set_result(if matches && !all_match {
         disclosure::NOT_LIVING
     } else {
         verdict.as_str_name()
     });
-    call.access_record.set_verdicts(person.uid, &holder_verdicts);
+    call.access_record.set_verdicts(person.uid, &compared.verdicts);
     let has_cancelled_id = resolution.cancelled || person.cancelled_personal_ids.contains(&document.number);
     let skipped = skipped(&request.card_qr, view.permissions());
+    let is_due = verdict == InForce
+        && request.on.is_some_and(|on| credential::is_renewal_due(&person, &document, &on));
+    let relied_on =
+        outcome::fields_of_document(document.r#type()).union(outcome::field_of(request.holder.as_ref()));
+    // An identity card says who somebody is, whereas a license or a certificate can be checked for its own sake.
+    let asks_only_validity =
+        request.holder_claims.is_empty() && !credential::carries_personal_id(document.r#type());
     let (outcome, caveats) = caveats(view, request, verdict)
         .skipped(&skipped)
-        .claims(&request.holder_claims, &holder_verdicts, person.birth_date, claims::today())
-        .person(standing, has_cancelled_id, disputed, Fields::NONE.with(PersonField::Credentials))
-        .conclude(all_match);
+        .with(Caveat::RenewalDue, is_due)
+        .claims(&request.holder_claims, compared.judged(), person.birth_date, claims::today())
+        .person(standing, has_cancelled_id, disputed, relied_on)
+        .identity(&request.holder_claims, compared.judged(), asks_only_validity)
+        .to_fields(view.permissions().requires_living());
+    let Comparison { verdicts: holder_verdicts, wrong, .. } = compared;
     // The presented document may not be the recorded one, whose expiry date would hint at its issue date.
     let shown =
         if matches!(verdict, Replaced | IssueDateRequired) { Credential::default() } else { document };
@@ -210,7 +224,7 @@ fn judge(
         expires_on: shown.expires_on,
         all_match,
         holder_verdicts,
-        resolution: Some(disclosure::resolution(resolution, all_match)),
+        resolution: Some(disclosure::resolution(resolution, all_match || caveats.is_empty())),
         standing: standing.into(),
         outcome,
         caveats,
@@ -254,7 +268,7 @@ fn unknown(
     has_cancelled_id: bool,
 ) -> VerifyCredentialResponse {
     let caveats = caveats(view, request, CredentialVerdict::Unknown);
-    let (outcome, caveats) = caveats.with(Caveat::IdCancelled, has_cancelled_id).conclude(false);
+    let (outcome, caveats) = caveats.with(Caveat::IdCancelled, has_cancelled_id).to_fields(false);
     call.access_record.set_result(CredentialVerdict::Unknown.as_str_name());
     VerifyCredentialResponse {
         meta: Some(call.meta_of_read(view, 0)),

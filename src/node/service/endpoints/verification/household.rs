@@ -5,7 +5,7 @@ use dancu_domain::policy::{Permissions, budget};
 use dancu_domain::validate;
 use dancu_messages::api;
 use dancu_proto::registry::{
-    Attribute, CredentialVerdict, HouseholdRole, Person, PersonField, PersonKey, Standing, Verdict,
+    Attribute, Caveat, CredentialVerdict, HouseholdRole, Person, PersonField, PersonKey, Standing, Verdict,
     VerifyHouseholdRequest, VerifyHouseholdResponse,
 };
 use tonic::Status;
@@ -61,7 +61,10 @@ pub async fn verify(
     let verdicts = verdicts.map(|role| [same_household, role]);
     let (caveats, standing) = conclude(&view, view.caveats(), (&key, &first), verdicts[0], matches)?;
     let (caveats, other_standing) = conclude(&view, caveats, (&other_key, &second), verdicts[1], matches)?;
-    let (outcome, caveats) = caveats.conclude(all_match);
+    let is_undecided =
+        verdicts.as_flattened().iter().all(|it| !matches!(it, Verdict::Match | Verdict::NoMatch));
+    let (outcome, caveats) =
+        caveats.with(Caveat::NotIdentified, is_undecided).to_fields(view.permissions().requires_living());
     let guesses = claims::charge_wrong_claims(call, &view, wrong).await?;
     Ok(VerifyHouseholdResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),
@@ -91,9 +94,10 @@ fn conclude(
     let standing = disclosure::standing(found.standing, [same_household, role].contains(&Verdict::Match));
     if card::is_presented(Some(key), "") {
         // Without an issue date, the check costs no guess.
-        let checked = matches.then(|| card::check(view, Some(key), "", &found.person)).transpose()?;
+        let checked =
+            matches.then(|| card::check(view, Some(key), "", &found.person, caveats)).transpose()?;
         caveats =
-            caveats.document(checked.and_then(Result::ok).map_or(CredentialVerdict::Unspecified, |it| it.0));
+            checked.and_then(Result::ok).map_or(caveats.document(CredentialVerdict::Unspecified), |it| it.0);
     }
     let mut relied_on = outcome::field_of(Some(key)).with(PersonField::ResidenceFileNo);
     if role != Verdict::Unspecified {

@@ -37,7 +37,7 @@ pub async fn link(
                 let meta = Some(call.meta_of_read(&view, 0));
                 let link = IdentifierLink::NotLinked;
                 call.access_record.set_result(link.as_str_name());
-                let (outcome, caveats) = view.caveats().with(Caveat::Mismatch, true).conclude(false);
+                let (outcome, caveats) = view.caveats().with(Caveat::Mismatch, true).to_fields(false);
                 return Ok(VerifyIdentifierLinkResponse {
                     meta,
                     link: link.into(),
@@ -76,7 +76,7 @@ pub async fn link(
         .with(Caveat::Mismatch, link == IdentifierLink::NotLinked)
         .with(Caveat::SharedNumber, link == IdentifierLink::Ambiguous)
         .person(standing, resolution.cancelled, view.under_review(person.uid)?, relied_on)
-        .conclude(link == IdentifierLink::Linked);
+        .to_fields(view.permissions().requires_living());
     claims::charge_wrong_claims(call, &view, wrong).await?;
     Ok(VerifyIdentifierLinkResponse {
         meta: Some(call.meta_of_read(&view, person.record_revision)),

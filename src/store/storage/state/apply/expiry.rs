@@ -43,7 +43,10 @@ fn is_due(key: &[u8], row: &Kind, now_ms: u64, closed_before_ms: u64) -> bool {
         }
         Kind::OfficerReads(row) => row.until_ms <= now_ms,
         Kind::Consent(consent) => key.starts_with(CONSENTS) && ended_at_ms(consent) < closed_before_ms,
-        Kind::RosterMember(member) => member.until_ms < closed_before_ms,
+        Kind::RosterMember(member) => {
+            let kept_until_ms = member.subscription.as_ref().map_or(0, |it| it.kept_until_ms);
+            member.until_ms.max(kept_until_ms) < closed_before_ms
+        }
         Kind::ChangeRequest(row) => {
             row.request.as_ref().is_some_and(|request| (1..closed_before_ms).contains(&request.closed_at_ms))
         }

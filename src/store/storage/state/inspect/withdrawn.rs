@@ -5,9 +5,11 @@
 
 use dancu_domain::credential::verdict_for;
 use dancu_domain::date::day_in_viet_nam;
+use dancu_domain::feed::roster::{MemberKey, Slot};
 use dancu_domain::policy::keys::{ConsentKey, TokenSecretKey};
 use dancu_domain::rows::RowKey;
 use dancu_proto::registry::{ConsentRecord, Credential, CredentialStatus, CredentialVerdict, Person};
+use dancu_proto::store::RosterMember;
 use dancu_proto::store::TokenKeyRow;
 use rocksdb::ReadOptions;
 
@@ -15,7 +17,7 @@ use crate::storage::error::StorageError;
 use crate::storage::state::handle::StateStore;
 use crate::storage::state::read::view::ReadError;
 use crate::storage::state::tables::{
-    CONSENTS, Table, decode_as, id_key, id_of, policy_key, split_superseded_key,
+    CONSENTS, ROSTERS, Table, decode_as, id_key, id_of, policy_key, split_roster_key, split_superseded_key,
 };
 
 impl StateStore {
@@ -32,6 +34,20 @@ impl StateStore {
             }
         }
         Ok(withdrawn)
+    }
+
+    /// Calls `visit` with each member of each roster, and the roster's name.
+    pub(crate) fn each_roster_member(
+        &self,
+        mut visit: impl FnMut(&str, RosterMember),
+    ) -> Result<(), StorageError> {
+        for row in self.live().generation.rows_with(Table::Policy, ROSTERS) {
+            let (key, value) = row?;
+            if let Some((name, Slot::Member(_))) = split_roster_key(&key) {
+                visit(name, decode_as::<MemberKey<'_>>(&value)?);
+            }
+        }
+        Ok(())
     }
 
     /// The stored token key of each agency, including the empty rows of deleted keys.

@@ -226,7 +226,7 @@ pub(crate) fn policy_key(key: &PolicyKey) -> Vec<u8> {
                 Slot::Change { sequence, member } => (b'c', [sequence, member]),
                 Slot::Due { at_ms, member } => (b'd', [at_ms, member]),
             };
-            [b"w", name.as_bytes(), &[0, kind], numbers.map(u64::to_be_bytes).as_flattened()].concat()
+            [ROSTERS, name.as_bytes(), &[0, kind], numbers.map(u64::to_be_bytes).as_flattened()].concat()
         }
     }
 }
@@ -247,7 +247,7 @@ fn wrong_kind() -> StorageError {
 
 /// The name and the slot in the key of a roster's row; `None` for other keys.
 pub(crate) fn split_roster_key(key: &[u8]) -> Option<(&str, Slot)> {
-    let (rest, member) = key.strip_prefix(b"w")?.split_last_chunk()?;
+    let (rest, member) = key.strip_prefix(ROSTERS)?.split_last_chunk()?;
     let (rest, first) = rest.split_last_chunk()?;
     let (name, [_, kind]) = rest.split_last_chunk()?;
     let (first, member) = (u64::from_be_bytes(*first), u64::from_be_bytes(*member));
@@ -284,6 +284,9 @@ pub(crate) const CONSENTS: &[u8] = b"c";
 pub(crate) fn consents_of(uid: u64) -> Vec<u8> {
     [CONSENTS_OF, &uid.to_be_bytes()].concat()
 }
+
+/// The prefix of the rows of rosters in the policy table.
+pub(crate) const ROSTERS: &[u8] = b"w";
 
 /// The kinds of row that are also kept in memory, each with the prefix of its keys.
 pub(crate) const IN_MEMORY_POLICIES: [(&[u8], IsOfKind); 9] = [

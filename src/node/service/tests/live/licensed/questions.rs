@@ -124,7 +124,12 @@ fn about_the_past(of: &About, key: Option<PersonKey>, options: Option<ReadOption
 pub fn subscription(feed: &str, reference: &str, subject: Subject) -> SubscribeRequest {
     let today = dancu_domain::date::day_in_viet_nam(dancu_runtime::machine::now_ms());
     let until = Some(PartialDate { year: today.year + 2, month: 1, day: 1 });
-    let subscriptions = vec![Subscription { reference: reference.into(), subject: Some(subject), until }];
+    let subscriptions = vec![Subscription {
+        reference: reference.into(),
+        subject: Some(subject),
+        until,
+        ..Default::default()
+    }];
     SubscribeRequest { context: fresh(), feed: feed.into(), subscriptions }
 }
 

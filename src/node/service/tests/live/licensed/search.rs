@@ -229,8 +229,13 @@ impl Registers {
             client.unsubscribe(end).await.unwrap();
             let name = server.read(Key::PersonUid(uid), ReadOptions::default()).await.unwrap().full_name();
             let asked = subscription(FOLLOWED, "r", super::subscriptions::called(uid, &name));
-            let result = client.subscribe(asked).await.unwrap().into_inner().results.remove(0);
-            assert!(result.subscribed, "{:?}", result.rejected);
+            let mut renewal = asked.clone();
+            renewal.subscriptions[0].subject = None;
+            renewal.subscriptions[0].until.get_or_insert_default().month = 6;
+            for request in [asked, renewal] {
+                let result = client.subscribe(request).await.unwrap().into_inner().results.remove(0);
+                assert!(result.subscribed, "{:?}", result.rejected);
+            }
         }
     }
 

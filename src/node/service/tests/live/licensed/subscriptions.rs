@@ -113,6 +113,26 @@ impl Bank {
         result.rejected.map_or(Ok(()), |why| Err(why.reason()))
     }
 
+    /// Renews a subscription by its reference, and returns whether it is in effect.
+    async fn renew(&self, reference: &str) -> bool {
+        let mut request = subscription(FEED, reference, Subject::default());
+        request.subscriptions[0].subject = None;
+        request.subscriptions[0].until.get_or_insert_default().year += 2;
+        self.client().subscribe(request).await.unwrap().into_inner().results[0].subscribed
+    }
+
+    /// The news after the cursor, for a consumer that next reads after this many years.
+    async fn news_after(&self, years: u64) -> String {
+        let deadline = tokio::time::Instant::now() + TIMEOUT;
+        let reading = self.server.node.read(ReadMode::Linearizable, deadline).await.unwrap();
+        let view = AuthorizedView::of_feed(reading, Default::default(), None, Arc::default()).unwrap();
+        let (now_ms, cursor) = (now_ms() + years * 366 * 86_400_000, self.cursor.clone().unwrap());
+        let scope =
+            Scope::new(Feed { fields: Vec::new(), ..feed(10) }, view.permissions().clone(), now_ms).unwrap();
+        let (limit, cluster_id) = (ScanLimit { people: 1_000, bytes: 1 << 20 }, cursor.cluster_id.clone());
+        in_words(build(&view, &scope, limit, now_ms, cluster_id, Start::Resume(cursor)).unwrap().items)
+    }
+
     async fn unsubscribe(&self, reference: &str) -> u32 {
         let request =
             UnsubscribeRequest { context: None, feed: FEED.into(), references: vec![reference.into()] };
@@ -137,17 +157,21 @@ impl Bank {
 
     /// The same in words.
     async fn news(&mut self) -> String {
-        let line = |item: FeedItem| {
-            let state = if matches!(item.change, Some(feed_item::Change::Left(_))) {
-                "left"
-            } else {
-                word(item.standing())
-            };
-            let of = item.subscription.unwrap();
-            of.events().fold(format!("{} {state}", of.reference), |line, event| line + " " + word(event))
-        };
-        self.items().await.into_iter().map(line).collect::<Vec<_>>().join(", ")
+        in_words(self.items().await)
     }
+}
+
+fn in_words(items: Vec<FeedItem>) -> String {
+    let line = |item: FeedItem| {
+        let state = if matches!(item.change, Some(feed_item::Change::Left(_))) {
+            "left"
+        } else {
+            word(item.standing())
+        };
+        let of = item.subscription.unwrap();
+        of.events().fold(format!("{} {state}", of.reference), |line, event| line + " " + word(event))
+    };
+    items.into_iter().map(line).collect::<Vec<_>>().join(", ")
 }
 
 /// Writes about the people 1 to 3, of whom 1 is the subscribed one. Each has the news for an agency that may ask about everything, and
@@ -403,5 +427,87 @@ async fn new_code_of_the_same_place_is_no_move() {
         commit(&bank.server, "G01", vec![Kind::Patch(patch.into())]).await;
         assert_eq!(bank.news().await, expected);
     }
+    bank.server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn death_before_the_expiry_is_delivered_after_it_and_a_renewal_needs_only_the_reference() {
+    let mut bank = Bank::new(policy(&[], &[]), 10, 3).await;
+    for (reference, uid) in [("a", 1), ("b", 2)] {
+        bank.subscribe(reference, called(uid, NAME)).await.unwrap();
+    }
+    assert_eq!([bank.renew("b").await, bank.renew("c").await], [true, false]);
+    bank.items().await;
+    let dies = |uid| {
+        let death = Life::Death(Death { person: by_uid(uid), on: Some(TODAY), missing: false });
+        Kind::Event(Event { event: Some(death), ..Event::default() }.into())
+    };
+    commit(&bank.server, "G01", vec![dies(1), dies(2)]).await;
+    assert_eq!(bank.news_after(3).await, "a deceased death, a left, b deceased death, a left");
+
+    bank.unsubscribe("a").await;
+    assert!(!bank.renew("a").await);
+    bank.server.put(AccessPolicy { operations: Vec::new(), ..policy(&[], &[]) }, agency()).await;
+    let mut renewal = subscription(FEED, "b", Subject::default());
+    renewal.subscriptions[0].subject = None;
+    assert_eq!(
+        reported_as(&bank.client().subscribe(renewal).await.unwrap_err()).0,
+        "OPERATION_NOT_PERMITTED"
+    );
+    bank.server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn snapshot_has_the_state_of_the_card_that_the_subscriber_knows() {
+    use dancu_proto::registry::CredentialVerdict::{InForce, Replaced, Revoked};
+    let mut bank = Bank::new(policy(&[], &[Operation::VerifyCredential]), 10, 1).await;
+    let state = async |bank: &mut Bank| {
+        bank.cursor = None;
+        bank.items().await[0].subscription.as_ref().unwrap().card()
+    };
+    bank.subscribe("c", called(1, NAME)).await.unwrap();
+    assert_eq!(state(&mut bank).await, InForce);
+
+    let (r#type, number) = (CredentialType::IdentityCard.into(), person(1).personal_id);
+    let this_month = PartialDate { day: 0, ..dancu_domain::date::day_in_viet_nam(now_ms()) };
+    let revocation = change_credential::Change::Status(CredentialStatusChange {
+        credential: Some(CredentialKey { r#type, number: number.clone() }),
+        status: CredentialStatus::Revoked.into(),
+        since: Some(this_month),
+    });
+    commit(
+        &bank.server,
+        "G01",
+        vec![Kind::Credential(ChangeCredential { key: None, change: Some(revocation) })],
+    )
+    .await;
+    assert_eq!(bank.news().await, "c alive card_invalid");
+    assert_eq!(state(&mut bank).await, Revoked);
+
+    let issued_on = Some(dancu_domain::date::day_in_viet_nam(now_ms()));
+    let issue =
+        change_credential::Change::Issue(Credential { r#type, number, issued_on, ..Default::default() });
+    commit(
+        &bank.server,
+        "G01",
+        vec![Kind::Credential(ChangeCredential { key: by_uid(1), change: Some(issue) })],
+    )
+    .await;
+    assert_eq!(state(&mut bank).await, Replaced);
+    bank.subscribe("c", called(1, NAME)).await.unwrap();
+    assert_eq!(state(&mut bank).await, InForce);
+    bank.server.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn subscription_costs_one_call_and_ending_it_none() {
+    let bank = Bank::new(policy(&[], &[]), 10, 3).await;
+    bank.server.put(policy(&[], &[]), Agency { calls_per_day: 2, ..agency() }).await;
+    for (reference, uid) in [("a", 1), ("b", 2)] {
+        bank.subscribe(reference, called(uid, NAME)).await.unwrap();
+    }
+    let over = bank.client().subscribe(subscription(FEED, "c", called(3, NAME))).await.unwrap_err();
+    assert_eq!(reported_as(&over).0, "QUOTA");
+    assert_eq!(bank.unsubscribe("a").await, 1);
     bank.server.shutdown().await;
 }

@@ -2,6 +2,7 @@
 //! a living person. Also tests tokens after a mismatch and the default match strength.
 
 mod cards;
+mod customers;
 mod keys;
 mod outcome;
 mod receipts;
@@ -339,7 +340,12 @@ async fn claim_can_accept_the_weakest_match_that_the_policy_permits() {
     let (folded, unset) = ("NGUYEN THI THUY", MatchStrength::Unspecified);
     assert_eq!(verify(folded, true, unset).await, (Verdict::Match, None));
     let one_failure = (Verdict::NoMatch, Some(GUESSES - 1));
-    assert_eq!(verify(folded, false, unset).await, one_failure);
+    assert_eq!(
+        verify(folded, false, unset).await,
+        (Verdict::NoMatch, None),
+        "a permitted strength costs no guess"
+    );
+    assert_eq!(verify(folded, false, MatchStrength::Canonical).await, one_failure);
     assert_eq!(verify(folded, true, MatchStrength::Exact).await, one_failure, "the flag makes no new claim");
     let verify_name = vec![VerifyPermission { attribute: Attribute::FullName.into(), weakest: 0 }];
     registry.permit(AccessPolicy { verify: verify_name, ..bank_policy() }).await;

@@ -241,7 +241,8 @@ impl Registry {
         );
         let mut subjects = vec![typed, scanned.clone()];
         if case.card != Card::NeverIssued && case.may_check_cards {
-            let stops = is_other || is_bad_card || case.stops(&[BirthName, BirthDate, Credentials]);
+            let stops =
+                is_other || is_bad_card || case.stops(&[BirthName, BirthDate, Credentials, PersonalId]);
             subjects.push((by_key(card_key(case.serial).map(|it| key(Key::Credential(it)))), stops));
         }
         let (mut client, mut all) = (self.verification(), self.verify_each(case, subjects, options).await);
@@ -254,11 +255,10 @@ impl Registry {
                 ..Default::default()
             };
             let it = self.credential(request).await;
-            // The number is the card's here, and not the record's personal id.
             let stops = is_other
                 || is_bad_card
                 || case.is_duplicate
-                || case.stops(&[BirthName, BirthDate, Credentials]);
+                || case.stops(&[BirthName, BirthDate, Credentials, PersonalId]);
             all.push(("VerifyCredential", stops, it.outcome, it.caveats, it.receipt));
         }
         let request =
