@@ -91,7 +91,6 @@ use clap::builder::Resettable;
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use dancu_console as console;
 use dancu_lists::{check, import};
-use dancu_ui::connect::Connect;
 use dancu_ui::language::{self, Language, tr, within};
 use dancu_ui::output::Output;
 pub use dancu_ui::{Failure, json};
@@ -215,14 +214,13 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
     dancu_runtime::telemetry::abort_on_panic();
     let words: Vec<_> = std::env::args_os().collect();
     language::choose(&words);
+    places::learn(&words);
     let matches = help::read(command_for(&words).version(version::text(version)), &words);
-    let parsed =
-        matches.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, places::connection(&matches))));
-    let (cli, connect) = match parsed {
-        Ok(parsed) => parsed,
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
+        Ok(cli) => cli,
         Err(error) => return help::print(error),
     };
-    let outcome = run(cli, connect, version);
+    let outcome = run(cli, version);
     dancu_runtime::telemetry::flush();
     match outcome {
         Ok(code) => code,
@@ -254,7 +252,7 @@ fn without_empty_variables(command: clap::Command) -> clap::Command {
     help::with_each_arg(command, &given)
 }
 
-fn run(cli: Cli, connect: Option<Connect>, version: &'static str) -> Result<ExitCode, Failure> {
+fn run(cli: Cli, version: &'static str) -> Result<ExitCode, Failure> {
     let output = Output::new(cli.json);
     // Use one thread per CPU. Neither more threads nor a dedicated Raft thread increases throughput.
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
@@ -269,9 +267,6 @@ fn run(cli: Cli, connect: Option<Connect>, version: &'static str) -> Result<Exit
         Failure::Fault(format!("cannot start the runtime's threads: {e}; raise the process limits"))
     })?;
     let outcome = runtime.block_on(async {
-        if let Some(connect) = connect {
-            places::learn(&cli.command, &connect).await;
-        }
         match cli.command {
             Command::Node(args) => node::run(args, &output).await,
             Command::Dev(args) => dev::run(args, &output).await,

@@ -91,7 +91,7 @@ async fn ask(args: Args, output: &Output) -> Result<ExitCode, Failure> {
                 reference: reference.clone(),
                 subject: Some(subject),
                 until: Some(until),
-                only_if_confirmed: false,
+                only_if_confirmed: args.strict.strict,
             };
             let (answer, subscribed) = subscribe(&client, feed, asked).await?;
             (answer, Some(subscribed))
@@ -343,6 +343,7 @@ fn place(text: &str) -> Result<Address, String> {
         unit_edition: unit_edition.into(),
         detail,
         country: country.to_owned(),
+        former_extent: 0,
     })
 }
 

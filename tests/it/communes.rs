@@ -191,12 +191,13 @@ async fn register_book_numbers_each_act_once_and_follows_what_becomes_of_it() {
     };
     let expected = [
         json!([1, "2026-06-01", [1], false, false]),
+        // The book does not continue from a number that nobody has confirmed.
+        json!([2, "2026-06-01", [], false, true]),
         json!([7, "2026-05-01", [2], false, false]),
         json!([7, "2026-06-01", [4], true, false]),
-        json!([8, "2026-06-01", [], false, true]),
     ];
     assert_eq!(book(&clerk, &["book", "death"]), expected);
-    assert_eq!(book(&chief, &["book"]), [2, 3, 1, 0].map(|row| expected[row].clone()));
+    assert_eq!(book(&chief, &["book"]), [3, 1, 2, 0].map(|row| expected[row].clone()));
     assert!(book(&clerk, &["book", "birth"]).is_empty() && book(&registrar, &["book"]).is_empty());
     bank.fails(2, &["book"], "history");
     assert_eq!(monthly(&clerk), "event,month,people death,2026-05,1 death,2026-06,2");
@@ -271,6 +272,8 @@ async fn mistyped_and_outdated_rows_are_rejected_in_the_preview_and_in_the_impor
             "{rejects}"
         );
     }
+    let changes = std::fs::read_to_string(format!("{list}.changes.ndjson")).unwrap();
+    assert!(changes.lines().count() == 1 && changes.contains("phone_numbers"), "{changes}");
     let records = ids.map(|id| registrar.does(&["person", "get", id])["person"].clone());
     assert!(records.iter().all(|person| person["birth_name"]["family"] == "Lê"), "{records:?}");
     assert_eq!(records.map(|person| person["phone_numbers"][0].is_string()), [false, false, true]);
@@ -459,4 +462,5 @@ async fn successor_inherits_residents_requests_and_books() {
     ]);
     assert_eq!((count(&successor, &uncertain), count(&successor, &["residents", "00074"])), (1, 1));
     registrar.does(&["verify", PERSON, "--residence", "phường Bờ Đông, Hà Nội"]);
+    registrar.does(&["event", "move", PERSON, "--to", "Số 3, phường Bờ Tây, Hà Nội"]);
 }

@@ -19,6 +19,7 @@ pub fn address(unit_code: &str, detail: &str) -> Address {
         unit_edition: UnitEdition::V63.into(),
         detail: detail.into(),
         country: String::new(),
+        former_extent: 0,
     }
 }
 

@@ -31,5 +31,6 @@ pub fn residence(detail: &str) -> Address {
         unit_edition: UnitEdition::V34.into(),
         detail: detail.to_owned(),
         country: String::new(),
+        former_extent: 0,
     }
 }

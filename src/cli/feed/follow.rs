@@ -154,6 +154,12 @@ fn item_json(item: &FeedItem) -> Value {
     if let Some(subscription) = &item.subscription {
         value["reference"] = subscription.reference.as_str().into();
         value["events"] = subscription.events().map(word).collect();
+        if subscription.card != 0 {
+            value["card"] = word(subscription.card()).into();
+        }
+        if subscription.lost {
+            value["lost"] = true.into();
+        }
         if subscription.change_id != 0 {
             value["change_id"] = subscription.change_id.into();
         }

@@ -45,7 +45,7 @@ fn strength() -> impl TypedValueParser<Value = MatchStrength> {
 #[derive(clap::Args, Clone, Copy)]
 pub struct Strict {
     #[arg(long, help = tr(m::HELP_VERIFY_STRICT))]
-    strict: bool,
+    pub strict: bool,
 }
 
 impl Strict {

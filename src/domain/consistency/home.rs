@@ -53,7 +53,10 @@ impl Map {
     /// Whether an address has a former commune, and the other one a current commune that succeeds it.
     pub fn is_recoded(&'static self, former: &Address, current: &Address) -> bool {
         current.unit_edition() == UnitEdition::V34
-            && (former.unit_edition() == UnitEdition::V63 || former.unit_code != current.unit_code)
+            && current.former_extent == 0
+            && (former.unit_edition() == UnitEdition::V63
+                || former.unit_code != current.unit_code
+                || former.former_extent != 0)
             && self.communes_of(former).iter().any(|commune| commune.code == current.unit_code)
     }
 
@@ -62,7 +65,7 @@ impl Map {
         let code = address.unit_code.as_str();
         let now = self.find(UnitEdition::V34, code).filter(|unit| unit.is_current());
         match address.unit_edition() {
-            UnitEdition::V34 => now.is_some(),
+            UnitEdition::V34 => now.is_some() && address.former_extent == 0,
             UnitEdition::V63 if surely_before(today, &MERGER) => true,
             UnitEdition::V63 => {
                 let before = self.find(UnitEdition::V63, code);

@@ -108,7 +108,9 @@ impl Scope {
             let is_sent = |item: &FeedItem| {
                 item.subscription.as_ref().is_some_and(|it| it.reference == subscription.reference)
             };
-            if revision <= subscription.since_revision || of_revision.any(is_sent) {
+            let is_of_earlier =
+                revision > subscription.earlier_since_revision && at_ms < subscription.earlier_until_ms;
+            if (revision <= subscription.since_revision && !is_of_earlier) || of_revision.any(is_sent) {
                 continue;
             }
             let [before, Some(after)] = sight.survivors_around(subscription.records[0], revision)? else {
@@ -116,7 +118,9 @@ impl Scope {
             };
             let before = before.and_then(|row| row.person);
             // An item without news would tell that the past was sealed. It is needed only if the seal may have hidden some.
+            let card = after.person.as_ref().map(|person| self.state_of_card(subscription, person));
             if before.is_none()
+                && matches!(card, None | Some(CredentialVerdict::Unspecified | CredentialVerdict::InForce))
                 && self.fields.is_empty()
                 && !self.permissions.is_limited_to_units()
                 && sight.has_kept_standing(subscription.records[0], subscription.since_revision, revision)?
@@ -130,9 +134,12 @@ impl Scope {
                 let Some(item) = item else { continue };
                 let described = item.subscription.clone().map(|it| FeedSubscription { change_id, ..it });
                 items.push(FeedItem { revision, written_at_ms, subscription: described, ..item });
-                if self.now_ms >= member.until_ms {
-                    // The item of its expiry may have been sent already.
-                    items.push(FeedItem { revision, ..left(subscription) });
+                if self.now_ms >= member.until_ms || is_of_earlier {
+                    // The item of the expiry or of the new start may have been sent already.
+                    items.extend(
+                        self.item_of_member(&member, revision, sight)?
+                            .map(|item| FeedItem { revision, ..item }),
+                    );
                 }
             }
         }
@@ -159,10 +166,17 @@ impl Scope {
             return Ok((resend.withdraws || was_in.is_some()).then_some(item));
         }
         let before = before.filter(|before| self.permissions.covers(before));
-        let events = before.map(|before| self.events(before, after, &row)).unwrap_or_default();
+        let mut events = before.map(|before| self.events(before, after, &row)).unwrap_or_default();
+        let card = self.state_of_card(subscription, after);
+        // Another card than the subscriber's may have been restored.
+        let is_in_force = matches!(card, CredentialVerdict::InForce | CredentialVerdict::HolderDeceased);
+        events.retain(|event| *event != i32::from(FeedEvent::CardRestored) || is_in_force);
         let held = before.filter(|_| !self.is_outdated_by(resend, &self.fields));
         let changed = held.map(|held| self.changed(held, after, &self.fields)).unwrap_or_default();
-        if held.is_some() && changed.is_empty() && events.is_empty() {
+        if held.is_some_and(|held| self.state_of_card(subscription, held) == card)
+            && changed.is_empty()
+            && events.is_empty()
+        {
             return Ok(None);
         }
         Ok(Some(FeedItem { changed, ..self.subscribed(subscription, row, events) }))
@@ -263,11 +277,15 @@ impl Scope {
         let Some(present) = present_card(&self.permissions, person, self.now_ms) else {
             return CredentialVerdict::Unspecified;
         };
+        if person.is_dead() {
+            return CredentialVerdict::HolderDeceased;
+        }
         if subscription.card_type == 0 {
             return verdict_on(present, person, self.now_ms);
         }
         let is_noted = |it: &&Credential| {
-            (it.r#type, it.issued_on) == (subscription.card_type, subscription.card_issued_on)
+            (it.r#type, &it.number, it.issued_on)
+                == (subscription.card_type, &subscription.card_number, subscription.card_issued_on)
         };
         let noted = cards(&self.permissions, person).find(is_noted);
         noted.map_or(CredentialVerdict::Replaced, |card| verdict_on(card, person, self.now_ms))

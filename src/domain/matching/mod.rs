@@ -163,14 +163,15 @@ impl Verifier<'_> {
     ) -> Option<Vec<AttributeVerdict>> {
         let mut relaxed = None;
         for (i, (claim, verdict)) in claims.iter().zip(verdicts).enumerate() {
-            let may_be_weak = verdict.verdict() == Verdict::NoMatch
-                && (claim.required_strength, claim.weakest_permitted) == (0, false)
-                && (self.weakest)(claim.attribute()) > MatchStrength::Canonical;
-            let may_be_former = may_be_weak || verdict.verdict() == Verdict::NotAvailable;
-            let successor =
-                may_be_former.then(|| places::in_recorded_commune(self.map, person, claim)).flatten();
-            if may_be_weak || successor.is_some() {
-                let value = successor.map(Value::Address).or_else(|| claim.value.clone());
+            if !matches!(verdict.verdict(), Verdict::NoMatch | Verdict::NotAvailable) {
+                continue;
+            }
+            let weakest = Some((self.weakest)(claim.attribute())).filter(|_| claim.required_strength == 0);
+            let may_be_weak = !claim.weakest_permitted && weakest > Some(MatchStrength::Canonical);
+            let restated =
+                places::as_recorded(self.map, person, claim, weakest == Some(MatchStrength::Folded));
+            if may_be_weak || restated.is_some() {
+                let value = restated.map(Value::Address).or_else(|| claim.value.clone());
                 relaxed.get_or_insert_with(|| claims.to_vec())[i] =
                     Claim { value, weakest_permitted: true, ..claim.clone() };
             }

@@ -49,17 +49,40 @@ pub(super) fn stays<'a>(
         .filter(move |it| !is_unconfirmed(map, person, it))
 }
 
-/// A claimed address with the recorded commune, if it has a former one that lies wholly within that. Cards keep such addresses.
-pub(super) fn in_recorded_commune(map: &'static Map, person: &Person, claim: &Claim) -> Option<Address> {
+/// A claimed address in the words of the record, if that changes it. Cards keep a former commune that lies wholly within the recorded
+/// one. If `may_fold`, the detail may also differ in the words for "number" and "street".
+pub(super) fn as_recorded(
+    map: &'static Map,
+    person: &Person,
+    claim: &Claim,
+    may_fold: bool,
+) -> Option<Address> {
     let (Some(Value::Address(claimed)), None) = (&claim.value, claim.on) else { return None };
     let field = super::held_in(claim.attribute()).first()?;
     let single = addresses(person).filter(|(name, _)| *name == word(*field)).map(|(_, it)| it);
     let temporary = stays(map, person, None).filter(|_| *field == PersonField::TemporaryResidences);
 
-    let mut held = single.chain(temporary);
-    let held =
-        held.find(|held| map.is_recoded(claimed, held) && map.compare(claimed, held) == Relation::Within)?;
-    Some(Address { detail: claimed.detail.clone(), ..held.clone() })
+    let restated = |held: &Address| {
+        let is_former = map.is_recoded(claimed, held) && map.compare(claimed, held) == Relation::Within;
+        let is_respelled = may_fold && is_same_street(&claimed.detail, &held.detail);
+        let (unit, detail) =
+            (if is_former { held } else { claimed }, if is_respelled { held } else { claimed });
+        (is_former || is_respelled).then(|| Address { detail: detail.detail.clone(), ..unit.clone() })
+    };
+    single.chain(temporary).find_map(restated)
+}
+
+/// Whether two details have the same words, apart from optional ones. Diacritics count if the claim has any.
+fn is_same_street(claimed: &str, held: &str) -> bool {
+    const OPTIONAL: [&str; 3] = ["số", "phố", "đường"];
+    let spelled = |word: &str| if claimed.is_ascii() { text::plain(word).collect() } else { word.to_owned() };
+    let words = |detail: &str| -> Vec<String> {
+        let detail = text::nfc_trimmed(detail).to_lowercase();
+        let all = detail.split(|c: char| !c.is_alphanumeric() && c != '/').filter(|word| !word.is_empty());
+        all.map(spelled).filter(|word| !OPTIONAL.map(spelled).contains(word)).collect()
+    };
+    let claimed = words(claimed);
+    !claimed.is_empty() && claimed == words(held)
 }
 
 /// The facts with the units that their homes had before a split was recorded for them; `None` if there are no such homes.

@@ -373,7 +373,7 @@ impl Permissions {
     /// Like [`Self::units`], with the codes of all communes of V34 that overlap the permitted ones.
     pub(crate) fn recorded_units(&self) -> BTreeSet<&str> {
         let communes = self.units().filter_map(|code| self.map.commune(code));
-        let overlapping = communes.filter(|it| it.is_amended()).flat_map(|it| self.map.units_in(it));
+        let overlapping = communes.flat_map(|it| self.map.units_in(it));
         overlapping
             .filter(|it| it.edition == UnitEdition::V34)
             .map(|it| it.code)

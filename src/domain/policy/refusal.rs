@@ -203,6 +203,8 @@ pub fn disclose_check<D: Directory>(
         if is_outside || permissions.may_read_whole().is_err() {
             written.changed = true;
         }
+        // A write that changes nothing has no entry in the register book.
+        written.entry.take_if(|_| permissions.may_read_whole().is_err());
         if is_outside || attempt.is_guess(write, permissions) {
             disclosed.guesses.push((i, people));
         }

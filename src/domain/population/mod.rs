@@ -322,5 +322,6 @@ fn in_commune(random: &mut SplitMix64, commune: usize) -> Address {
         unit_edition: UnitEdition::V34.into(),
         detail: format!("Số {house}, tổ {group}"),
         country: String::new(),
+        former_extent: 0,
     }
 }

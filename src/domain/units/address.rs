@@ -63,7 +63,12 @@ impl Map {
             return if claimed.country == held.country { Coverage::Covers } else { Coverage::Apart };
         }
         let known = claimed.unit_edition() != UnitEdition::Unspecified && !claimed.unit_code.is_empty();
-        if known && claimed.unit_edition == held.unit_edition && claimed.unit_code == held.unit_code {
+        let is_whole = claimed.former_extent == 0;
+        if known
+            && is_whole
+            && claimed.unit_edition == held.unit_edition
+            && claimed.unit_code == held.unit_code
+        {
             return Coverage::Covers;
         }
         let held = self.readings(held);
@@ -95,13 +100,15 @@ impl Map {
         if let [only] = self.convert(unit, edition)[..] {
             address.unit_code = only.code.to_owned();
             address.unit_edition = only.edition.into();
+            address.former_extent = 0;
         }
     }
 
     /// The units that an address's code may mean: one, none, or, for three digits of V63, a district and a province.
     pub(super) fn readings(&self, address: &Address) -> [Option<&'static Unit>; 2] {
         let (edition, code) = (address.unit_edition(), address.unit_code.as_str());
-        match (self.amended(edition, code).or_else(|| listed(edition, code)), padded(edition, code)) {
+        let amended = self.former_extent(address).or_else(|| self.amended(edition, code));
+        match (amended.or_else(|| listed(edition, code)), padded(edition, code)) {
             (None, province) => [province, None],
             (unit, province) => [unit, province],
         }

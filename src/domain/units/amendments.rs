@@ -7,6 +7,7 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::{Address, Amendment, CommuneChange, ErrorReason, Rejection, UnitEdition};
 
 use super::ground::{Ground, Piece, Status};
+use super::names::{is_called, kind_of};
 use super::{FormerName, Territory, Unit, communes};
 use crate::date;
 use crate::policy::check::{count, line};
@@ -24,6 +25,8 @@ struct Commune {
     /// Each with the date on which the next name took effect.
     former_names: Vec<(String, String)>,
     ground: Ground,
+    /// What it was before each merger that kept its code but not its name.
+    extents: Vec<Commune>,
 }
 
 /// The communes that the amendments so far have named, by code.
@@ -90,7 +93,12 @@ pub(super) fn units(all: &[&Amendment]) -> Vec<Unit> {
         // Stored amendments have passed `check`, and a rejected one changes nothing.
         communes.apply(amendment).ok();
     }
-    communes.0.into_iter().filter_map(|(code, commune)| commune.into_unit(code)).collect()
+    let mut units = Vec::new();
+    for (code, mut commune) in communes.0 {
+        let extents = std::mem::take(&mut commune.extents);
+        units.extend(extents.into_iter().chain([commune]).filter_map(|it| it.into_unit(code.clone())));
+    }
+    units
 }
 
 /// A renaming need not list its own commune.
@@ -163,19 +171,24 @@ impl Communes {
             return Err(api::AtMost { max: PIECES }.into());
         }
 
-        let mut former_names = Vec::new();
-        if let Some(before) = self.get(code).filter(|it| it.ground.status != Status::Withdrawn) {
-            if !predecessors(change).contains(code) {
-                return Err(api::AmendmentCodeTaken { code }.into());
-            }
-            former_names = before.former_names;
-            former_names.extend((before.name != change.name).then(|| (before.name, since.to_owned())));
+        let mut formed = Commune::new(&change.name, Status::Current, pieces);
+        let Some(mut before) = self.get(code).filter(|it| it.ground.status != Status::Withdrawn) else {
+            return Ok(formed);
+        };
+        if !predecessors(change).contains(code) {
+            return Err(api::AmendmentCodeTaken { code }.into());
         }
-        Ok(Commune {
-            name: change.name.clone(),
-            former_names,
-            ground: Ground { status: Status::Current, pieces },
-        })
+        formed.extents = std::mem::take(&mut before.extents);
+        if predecessors(change).len() > 1 && !is_called(&before.name, kind_of(&change.name).1) {
+            // Its names must not come to mean the other predecessors too.
+            before.ground.status = Status::Abolished;
+            before.ground.former_extent = formed.extents.last().map_or(0, |it| it.ground.former_extent) + 1;
+            formed.extents.push(before);
+        } else {
+            formed.former_names = before.former_names;
+            formed.former_names.extend((before.name != change.name).then(|| (before.name, since.to_owned())));
+        }
+        Ok(formed)
     }
 
     /// Keeps the new codes of a withdrawn amendment, which records may have.
@@ -184,25 +197,22 @@ impl Communes {
             let before = predecessors(change).iter().filter_map(|code| self.get(code));
             let pieces: Vec<_> = before.flat_map(|it| it.ground.pieces).collect();
             if self.get(&change.code).is_none() && (1..=PIECES).contains(&pieces.len()) {
-                let ground = Ground { status: Status::Withdrawn, pieces };
-                let commune = Commune { name: change.name.clone(), former_names: Vec::new(), ground };
-                self.0.insert(change.code.clone(), commune);
+                self.0.insert(change.code.clone(), Commune::new(&change.name, Status::Withdrawn, pieces));
             }
         }
     }
 }
 
 impl Commune {
+    fn new(name: &str, status: Status, pieces: Vec<Piece>) -> Self {
+        let ground = Ground { status, pieces, former_extent: 0 };
+        Self { name: name.to_owned(), former_names: Vec::new(), ground, extents: Vec::new() }
+    }
+
     fn built_in(base: &'static Unit) -> Self {
-        Self {
-            name: base.name.to_owned(),
-            former_names: base
-                .former_names
-                .iter()
-                .map(|it| (it.name.to_owned(), it.until.to_owned()))
-                .collect(),
-            ground: Ground { status: Status::Current, pieces: vec![Piece { base, path: Vec::new() }] },
-        }
+        let former_names =
+            base.former_names.iter().map(|it| (it.name.to_owned(), it.until.to_owned())).collect();
+        Self { former_names, ..Self::new(base.name, Status::Current, vec![Piece { base, path: Vec::new() }]) }
     }
 
     fn into_unit(self, code: String) -> Option<Unit> {

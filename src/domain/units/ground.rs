@@ -21,6 +21,8 @@ pub(super) enum Status {
 pub(super) struct Ground {
     pub status: Status,
     pub pieces: Vec<Piece>,
+    /// See `Unit.former_extent` in units.proto.
+    pub former_extent: u32,
 }
 
 /// A built-in commune, or a part of it.
@@ -84,8 +86,15 @@ impl Unit {
         self.ground.as_ref().is_none_or(|ground| ground.status == Status::Current)
     }
 
+    /// See `Unit.former_extent` in units.proto.
+    #[doc(hidden)]
+    pub fn former_extent(&self) -> u32 {
+        self.ground.as_ref().map_or(0, |ground| ground.former_extent)
+    }
+
     /// Whether only a withdrawn amendment created it.
-    pub(crate) fn is_withdrawn(&self) -> bool {
+    #[doc(hidden)]
+    pub fn is_withdrawn(&self) -> bool {
         self.ground.as_ref().is_some_and(|ground| ground.status == Status::Withdrawn)
     }
 

@@ -15,6 +15,8 @@ use super::{Coverage, Unit, amendments, communes};
 pub struct Map {
     /// The communes that an amendment names, by code. They take the place of the built-in ones.
     amended: BTreeMap<&'static str, &'static Unit>,
+    /// What they were before a merger that kept their code.
+    former_extents: Vec<&'static Unit>,
     /// The current communes that a unit overlaps, for the units of V63 and of V34 where that differs from the built-in list.
     overlaps: [BTreeMap<&'static str, Vec<&'static Unit>>; 2],
     /// The names of the amended communes.
@@ -37,8 +39,12 @@ pub enum Relation {
     Unknown,
 }
 
-static BASE: Map =
-    Map { amended: BTreeMap::new(), overlaps: [BTreeMap::new(), BTreeMap::new()], names: BTreeMap::new() };
+static BASE: Map = Map {
+    amended: BTreeMap::new(),
+    former_extents: Vec::new(),
+    overlaps: [BTreeMap::new(), BTreeMap::new()],
+    names: BTreeMap::new(),
+};
 
 /// The maps that this process has built. They are never freed, so that their units can be used like the built-in ones.
 static BUILT: Mutex<Vec<(Vec<Amendment>, &'static Map)>> = Mutex::new(Vec::new());
@@ -66,7 +72,9 @@ impl Map {
     }
 
     fn with_units(units: &'static [Unit]) -> Self {
-        let amended: BTreeMap<_, _> = units.iter().map(|unit| (unit.code, unit)).collect();
+        let (former_extents, whole): (Vec<_>, Vec<_>) =
+            units.iter().partition(|unit| unit.former_extent() != 0);
+        let amended: BTreeMap<_, _> = whole.iter().map(|unit| (unit.code, *unit)).collect();
         let mut on_ground_of: BTreeMap<&str, Vec<&'static Unit>> = BTreeMap::new();
         for unit in units.iter().filter(|unit| unit.is_current()) {
             for base in unit.base_communes() {
@@ -89,10 +97,10 @@ impl Map {
         };
         let former = units.iter().flat_map(Unit::base_communes).flat_map(|base| super::convert(base, V63));
         let of_v63 = former.map(|unit| today(unit, &super::convert(unit, V34))).collect();
-        let of_v34 = units.iter().map(|unit| today(unit, &unit.base_communes())).collect();
+        let of_v34 = whole.into_iter().map(|unit| today(unit, &unit.base_communes())).collect();
 
         let names = index_by_name(units.iter().filter(|unit| !unit.is_withdrawn()));
-        Self { amended, overlaps: [of_v63, of_v34], names }
+        Self { amended, former_extents, overlaps: [of_v63, of_v34], names }
     }
 
     /// Whether there are no amendments.
@@ -103,6 +111,13 @@ impl Map {
     /// The commune with this code, if an amendment names it.
     pub(super) fn amended(&self, edition: UnitEdition, code: &str) -> Option<&'static Unit> {
         self.amended.get(code).copied().filter(|_| edition == V34)
+    }
+
+    /// The part of a merged commune that an address means, if it means only one.
+    pub(super) fn former_extent(&self, address: &Address) -> Option<&'static Unit> {
+        let key = (address.unit_edition(), address.unit_code.as_str(), address.former_extent);
+        let mut all = self.former_extents.iter().take_while(|_| address.former_extent != 0);
+        all.find(|unit| (unit.edition, unit.code, unit.former_extent()) == key).copied()
     }
 
     /// Whether an amendment names the commune of an address.
@@ -123,7 +138,9 @@ impl Map {
     /// Every unit of both editions, including abolished communes. The amended ones come last.
     pub fn all(&self) -> impl Iterator<Item = &'static Unit> {
         let unchanged = super::all().iter().filter(|unit| self.amended(unit.edition, unit.code).is_none());
-        unchanged.chain(self.amended.values().copied().filter(|unit| !unit.is_withdrawn()))
+        unchanged.chain(
+            self.amended.values().chain(&self.former_extents).copied().filter(|unit| !unit.is_withdrawn()),
+        )
     }
 
     /// Compares the units of two addresses, of any dates. Details are ignored.
@@ -155,11 +172,12 @@ impl Map {
 
     /// The units under which the addresses in a commune may be recorded: itself, and the smallest others that it overlaps.
     pub fn units_in(&self, commune: &'static Unit) -> Vec<&'static Unit> {
-        if !commune.is_amended() {
-            return communes::units_in(commune).collect();
-        }
-        let amended = self.amended.values().copied().filter(|unit| !unit.is_apart(commune));
-        amended.chain(self.convert(commune, V63)).collect()
+        let others = self
+            .amended
+            .values()
+            .copied()
+            .filter(|unit| unit.code != commune.code && !unit.is_apart(commune));
+        std::iter::once(commune).chain(others).chain(self.convert(commune, V63)).collect()
     }
 
     /// Like [`convert`](super::convert). The units of V34 are the current ones, so an abolished commune gives its successors.

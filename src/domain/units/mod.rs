@@ -154,6 +154,7 @@ impl From<&Unit> for dancu_proto::registry::Unit {
             parent_code: unit.parent_code.to_owned(),
             province_code: unit.province_code.to_owned(),
             province_name: unit.province_name.to_owned(),
+            former_extent: unit.former_extent(),
         }
     }
 }
@@ -177,7 +178,7 @@ impl Unit {
     fn coverage_of(&self, held: &Unit) -> Coverage {
         match (&self.ground, &held.ground) {
             (None, None) => {}
-            (Some(_), Some(_)) if self.code == held.code => return Coverage::Covers,
+            (Some(_), Some(_)) if std::ptr::eq(self, held) => return Coverage::Covers,
             (Some(ground), _) => return ground.coverage_of(held),
             (None, Some(ground)) => return ground.coverage_by(self),
         }

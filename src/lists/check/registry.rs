@@ -3,8 +3,9 @@
 use dancu_client::Client;
 use dancu_domain::outcome::Caveats;
 use dancu_proto::registry::{
-    Consistency, ExplainRequest, ExplainStep, FindPersonsRequest, FindPersonsResponse, ReadOptions,
-    RequestContext, Subject, SubjectResult, Subscription, SubscriptionResult,
+    AttributeVerdict, Caveat, Consistency, ExplainRequest, ExplainStep, FindPersonsRequest,
+    FindPersonsResponse, ReadOptions, RequestContext, Subject, SubjectResult, Subscription,
+    SubscriptionResult, Verdict,
 };
 use dancu_ui::language::Message;
 use dancu_ui::{Failure, time};
@@ -56,6 +57,20 @@ pub struct Cluster {
     pub options: ReadOptions,
 }
 
+/// Counts as matches the undecided claims that the outcome has accepted, so that a list agrees with it.
+fn accept_former_communes(result: &mut SubjectResult) {
+    if result.outcome != 0 && result.caveats().all(|it| it != Caveat::NotCompared) {
+        for verdict in result.verdicts.iter_mut().filter(|it| it.verdict() == Verdict::NotAvailable) {
+            *verdict = AttributeVerdict {
+                attribute: verdict.attribute,
+                verdict: Verdict::Match.into(),
+                under_review: verdict.under_review,
+                ..Default::default()
+            };
+        }
+    }
+}
+
 impl Registry for Cluster {
     fn caller(&self) -> Vec<u8> {
         let context = RequestContext { request_id: String::new(), ..self.client.context() };
@@ -94,6 +109,7 @@ impl Registry for Cluster {
                 result.caveats =
                     Caveats::NONE.claims(&subject.claims, &result.verdicts, None, time::today()).list();
             }
+            results.iter_mut().for_each(accept_former_communes);
             Ok(results)
         })
     }
@@ -103,7 +119,11 @@ impl Registry for Cluster {
         feed: &'r str,
         asked: Vec<Subscription>,
     ) -> Response<'r, Vec<SubscriptionResult>> {
-        Box::pin(async move { Ok(self.client.subscribe(feed, asked).await?.results) })
+        Box::pin(async move {
+            let mut results = self.client.subscribe(feed, asked).await?.results;
+            results.iter_mut().filter_map(|it| it.verification.as_mut()).for_each(accept_former_communes);
+            Ok(results)
+        })
     }
 
     fn find(&self, request: FindPersonsRequest) -> Response<'_, Result<FindPersonsResponse, Refusal>> {

@@ -11,16 +11,17 @@
 
 use dancu_client::{Client, ClientError};
 use dancu_domain::command::{describes, may_be_one};
-use dancu_domain::date;
+use dancu_domain::text::folded;
 use dancu_domain::units::{self, ADDRESS_FIELDS, Relation};
+use dancu_domain::{date, matching};
 use dancu_proto::error::reject;
 use dancu_proto::registry::change_credential::Change;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::person_result::Result as LookupResult;
 use dancu_proto::registry::write::Write as Kind;
 use dancu_proto::registry::{
-    Address, ChangeCredential, Credential, CredentialType, ErrorReason, FindPersonsRequest, Party,
-    PatchPerson, Person, PersonKey, PersonResult, ReadOptions, Rejection, Write,
+    Address, ChangeCredential, Credential, CredentialType, ErrorReason, FindPersonsRequest, MatchStrength,
+    Party, PatchPerson, Person, PersonKey, PersonResult, ReadOptions, Rejection, Write,
 };
 use dancu_ui::json::{self, Fields as _, fields};
 use dancu_ui::places;
@@ -69,6 +70,7 @@ pub fn differences(held: &Person, stated: &Person) -> Vec<Difference> {
             }
             // ALIVE is the default of a record without a status.
             "physical_status" if before.is_null() && value["kind"] == "alive" => continue,
+            "physical_status" if before["kind"] == value["kind"] => overlay(before.clone(), value),
             _ => more_precise(field, &before, value),
         };
         if after != before {
@@ -141,6 +143,12 @@ pub fn check_identity(held: &Person, stated: &Person, policy: Policy) -> Result<
     }
 }
 
+/// Whether `stated` is the name `held` with other or additional diacritics. A word that lacks them is merely less precise.
+fn has_other_diacritics(stated: &str, held: &str) -> bool {
+    let marked_words = |name: &str| name.split_whitespace().filter(|word| !word.is_ascii()).count();
+    matching::strength(stated, held) == MatchStrength::Folded && marked_words(stated) >= marked_words(held)
+}
+
 /// The writes for a policy, with the fields that change.
 pub fn changes(held: &Person, stated: &Person, policy: Policy) -> (Vec<Write>, Vec<Difference>) {
     let mut found = differences(held, stated);
@@ -152,9 +160,9 @@ pub fn changes(held: &Person, stated: &Person, policy: Policy) -> (Vec<Write>, V
             other.clear();
         }
         Policy::Replace => {
-            // The row has the record's name, but for its spelling. It may only add the diacritics that the record lacks.
-            let adds_diacritics = held.full_name().is_ascii() && !stated.full_name().is_ascii();
-            found.retain(|difference| difference.field != "birth_name" || adds_diacritics);
+            // The row has the record's name, but for its spelling. Only other diacritics are a change.
+            let is_corrected = has_other_diacritics(&stated.full_name(), &held.full_name());
+            found.retain(|difference| difference.field != "birth_name" || is_corrected);
         }
     }
     let mut writes = Vec::new();
@@ -238,6 +246,14 @@ fn more_precise(field: &str, held: &Value, stated: &Value) -> Value {
             let more = held_text.strip_prefix(stated_text).is_some_and(|more| more.starts_with('-'));
             if more { held.clone() } else { stated.clone() }
         }
+        "name"
+            if stated
+                .as_str()
+                .zip(held.as_str())
+                .is_some_and(|(new, old)| new.is_ascii() && folded(new) == folded(old)) =>
+        {
+            held.clone()
+        }
         _ if ADDRESS_FIELDS.contains(&field) => {
             more_precise_address(held, stated).unwrap_or_else(|| stated.clone())
         }
@@ -259,18 +275,22 @@ fn more_precise_address(held: &Value, stated: &Value) -> Option<Value> {
 
     // A former commune that lies wholly in the current one says more than that.
     let is_successor = map.is_recoded(&known, &new);
-    if is_successor && is_covered && map.is_one_home(&known, &new) {
+    let is_withdrawn =
+        map.find(known.unit_edition(), &known.unit_code).is_some_and(units::Unit::is_withdrawn);
+    let with_longer_detail = || {
         let mut both = held.clone();
         if new.detail.len() > known.detail.len() {
-            both["detail"] = new.detail.into();
+            both["detail"] = new.detail.as_str().into();
         }
-        return Some(both);
+        both
+    };
+    if is_successor && is_covered && !is_withdrawn && map.is_one_home(&known, &new) {
+        return Some(with_longer_detail());
     }
 
     // An outdated list has the commune that the recorded one succeeds.
-    if map.is_recoded(&new, &known) && new.unit_edition == known.unit_edition && map.is_one_home(&known, &new)
-    {
-        return Some(held.clone());
+    if map.is_recoded(&new, &known) && map.is_one_home(&known, &new) {
+        return Some(with_longer_detail());
     }
 
     let is_there = is_successor || matches!(relation, Relation::Contains | Relation::Same);
@@ -472,6 +492,20 @@ mod tests {
                     (successors.len() > 1).then(|| json!(at(successors[0], "Số 9").permanent_residence));
                 assert_eq!(found.into_iter().next().map(|it| it.after), expected, "{former:?}");
             }
+        }
+    }
+
+    #[test]
+    fn outdated_or_coarser_row_changes_nothing() {
+        let home = |code, edition| json!({"permanent_residence": {"unit_code": code, "unit_edition": edition, "detail": "Số 55"}});
+        let died = |on| json!({"physical_status": {"kind": "deceased", "since": on}});
+        let mother = |name| json!({"relations": [{"kind": "mother", "name": name}]});
+        for (held, stated) in [
+            (home("00004", "v34"), home("00022", "v63")),
+            (died("2026-06-01"), died("2026")),
+            (mother("Lê Thị Mận"), mother("Le Thi Man")),
+        ] {
+            assert_eq!(differences(&person(held), &person(stated)), []);
         }
     }
 

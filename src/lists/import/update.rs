@@ -19,6 +19,7 @@ use dancu_client::{Client, ClientError};
 use dancu_domain::validate::BATCH_ITEMS;
 use dancu_proto::error::reject;
 use dancu_proto::registry::write::Write as Kind;
+use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
     Atomicity, CreatePerson, ErrorReason, Person, RequestContext, Write, WriteOutcome,
 };
@@ -68,6 +69,8 @@ struct Work {
     origin: Origin,
     writes: Vec<Write>,
     is_new: bool,
+    /// What the writes change in an existing record.
+    differences: Vec<Difference>,
 }
 
 impl<'a> Update<'a> {
@@ -125,22 +128,24 @@ impl<'a> Update<'a> {
                     return Ok(None);
                 }
                 self.people[2] += 1;
-                let (sheet, line) = self.source.reader().place(origin.line);
-                self.list(&sheet, line, &found)?;
-                Ok(Some(Work { origin, writes, is_new: false }))
+                if !self.how.apply {
+                    self.list(&origin, &found)?;
+                }
+                Ok(Some(Work { origin, writes, is_new: false, differences: found }))
             }
             Held::Nobody => {
                 self.people[0] += 1;
                 let create = CreatePerson { person: Some(person), accept_existing: true };
                 let writes = vec![Write { write: Some(Kind::Create(create.into())) }];
-                Ok(Some(Work { origin, writes, is_new: true }))
+                Ok(Some(Work { origin, writes, is_new: true, differences: Vec::new() }))
             }
             Held::Refused(why) => self.tally.reject(&self.source.reject(&origin, why)).map(|()| None),
         }
     }
 
     /// Lists a change with its values. Only the owner can read the file, because it has personal data.
-    fn list(&mut self, sheet: &str, line: u64, found: &[Difference]) -> Result<(), Failure> {
+    fn list(&mut self, origin: &Origin, found: &[Difference]) -> Result<(), Failure> {
+        let (sheet, line) = self.source.reader().place(origin.line);
         let failed = |e: io::Error| file_failure("write", &self.list, &e);
         let mut named: Vec<&str> = found.iter().map(|found| found.field.as_str()).collect();
         named.dedup();
@@ -152,7 +157,7 @@ impl<'a> Update<'a> {
         for Difference { field, before, after } in found {
             let mut row = json!({ "line": line, "field": field, "before": before, "after": after });
             if !sheet.is_empty() {
-                row["sheet"] = sheet.into();
+                row["sheet"] = json!(sheet);
             }
             writeln!(list, "{row}").map_err(failed)?;
         }
@@ -182,7 +187,12 @@ impl<'a> Update<'a> {
                         self.tally.reject(&self.source.reject(&work.origin, why.clone()))?;
                     }
                     None if work.is_new => self.tally.answered(1, 0, revision),
+                    None if !outcomes.iter().any(has_changed) => {
+                        (self.people[1], self.people[2]) = (self.people[1] + 1, self.people[2] - 1);
+                        self.tally.answered(0, 1, revision);
+                    }
                     None => {
+                        self.list(&work.origin, &work.differences)?;
                         self.tally.counts.changed += 1;
                         self.tally.answered(0, 0, revision);
                     }
@@ -216,6 +226,10 @@ impl<'a> Update<'a> {
         }
         localize(m::UpdateDryRun { new, changed, fields, unchanged, list })
     }
+}
+
+fn has_changed(outcome: &WriteOutcome) -> bool {
+    matches!(&outcome.outcome, Some(Outcome::Written(written)) if written.changed)
 }
 
 fn context(client: &Client, how: UpdateMode) -> RequestContext {

@@ -26,7 +26,13 @@ fn date() -> impl Strategy<Value = PartialDate> {
 
 fn address() -> impl Strategy<Value = Address> {
     ("[0-9]{0,5}", word::<UnitEdition>(), ".{0,20}", "[A-Z]{0,2}").prop_map(
-        |(unit_code, unit_edition, detail, country)| Address { unit_code, unit_edition, detail, country },
+        |(unit_code, unit_edition, detail, country)| Address {
+            unit_code,
+            unit_edition,
+            detail,
+            country,
+            former_extent: 0,
+        },
     )
 }
 

@@ -44,6 +44,7 @@ impl Commands {
             unit_edition: UnitEdition::V34.into(),
             detail: format!("Số {}", self.made),
             country: String::new(),
+            former_extent: 0,
         };
         let paths = vec!["current_residence".to_owned()];
         self.command(Op::Patch(

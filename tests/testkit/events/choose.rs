@@ -119,6 +119,7 @@ impl Events {
             unit_edition: UnitEdition::V34.into(),
             detail,
             country: String::new(),
+            former_extent: 0,
         }
     }
 

@@ -37,6 +37,10 @@ pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
     let before = people.row(uid);
     let paths = patch.update_mask.as_ref().map_or(&[][..], |mask| &mask.paths);
     patch::apply(people.edit(uid), patch.person.as_ref().unwrap_or(&Person::default()), paths);
+    let is_listed = people.stamp.origin.context.from_list && people.has_current_rules();
+    if is_listed {
+        places::keep_current_communes(people, uid);
+    }
     let refinements = places::align_update(people, uid);
 
     let record = people.edit(uid);
@@ -44,7 +48,7 @@ pub(crate) fn patch<V: View>(people: &mut Drafts<'_, V>, patch: &PatchPerson) ->
         settle_move_date(before.as_deref(), record);
     }
     keep(before.as_deref(), record, paths.iter().any(|path| protected_fields::may_be_at(path)))?;
-    if people.stamp.origin.context.from_list && people.has_current_rules() {
+    if is_listed {
         listed::check(people, uid)?;
     }
     follow_up(people, uid)?;

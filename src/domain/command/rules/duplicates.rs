@@ -4,7 +4,7 @@
 //! * A **child of registered parents** is a suspected duplicate if the mother already has a child with the same name and gender.
 //!   The same applies if either parent has a child with the same name who was born at about the same time. Twins are not
 //!   suspected, because their names differ. If twins have not been named yet, the sender must confirm that the second birth is
-//!   not a duplicate.
+//!   not a duplicate. A sibling whose birth has the same certificate is suspected under any name.
 //! * A **record without a personal id** is a suspected duplicate if another record has the same name and birth date. The
 //!   exception is when the two differ in gender, parents or the numbers of former identity cards (CMND). This check is not
 //!   needed for a person with a personal id, because the id identifies the person.
@@ -14,16 +14,21 @@
 
 use std::collections::BTreeSet;
 
-use dancu_proto::registry::{PartialDate, Person, PersonField as F, PersonStatus, RelationKind};
+use dancu_proto::registry::{
+    CivilAct, PartialDate, Person, PersonField as F, PersonStatus, RelationKind, WriteKind,
+};
 use dancu_proto::store::PersonRow;
 
 use super::identity::may_be_one;
+use super::{act, book};
+use crate::book::first_uid;
 use crate::command::transaction::drafts::Drafts;
 use crate::command::transaction::links::{is_link, linked, relation};
 use crate::command::view::{Alias, Step, Stop, View, name_of};
 use crate::consistency::duplicates::{
     Candidate, are_probable_duplicates, is_comparable, is_same_name, linked_mother,
 };
+use crate::level::VERSION_7;
 
 /// Births that are at most this many months apart may be the same birth.
 const SAME_BIRTH_MONTHS: u32 = 7;
@@ -48,7 +53,20 @@ pub(crate) fn find<V: View>(people: &Drafts<'_, V>, new: &Person) -> Step<V, Opt
         is_same_name(&other.full_name(), &new.full_name())
             && (born_together(other, new) || is_current && have_same_mother_and_gender(other, new))
     };
-    if let Some(uid) = first(people, siblings, |other, _| is_one(other))? {
+    // The name may have been corrected since.
+    let mut certified = BTreeSet::new();
+    for &uid in
+        siblings.iter().filter(|_| people.stamp.counters.level >= VERSION_7 && act::has_document(people))
+    {
+        let is_this_birth = |it: &CivilAct| {
+            it.kind() == WriteKind::Birth
+                && first_uid(it) == uid
+                && book::keeps(people.stamp, &it.agency_id)
+                && act::has_this_document(people, &it.document)
+        };
+        certified.extend(book::acts_of(people.view, uid)?.iter().any(is_this_birth).then_some(uid));
+    }
+    if let Some(uid) = first(people, siblings, |other, _| is_one(other) || certified.contains(&other.uid))? {
         return Ok(Some(uid));
     }
     let brings_number = !new.personal_id.is_empty() && new.personal_id != people.new_personal_id;

@@ -9,9 +9,11 @@ use dancu_proto::registry::{
 };
 
 use super::book;
+use crate::book::first_uid;
 use crate::command::transaction::drafts::Drafts;
 use crate::command::view::{Step, Stop, View};
 use crate::consistency::is_same_home;
+use crate::units::Relation;
 
 /// The field in which a row contradicts an act, and the message that names the event which is needed.
 type Conflict = Option<(&'static str, Text)>;
@@ -36,7 +38,7 @@ pub(crate) fn check<V: View>(people: &Drafts<'_, V>, uid: u64) -> Step<V> {
     }
 }
 
-/// Names, birth dates and genders are not facts. The register book has the acts that set them.
+/// Names, genders, and the date and places of birth are not facts. The register book has the acts that set them.
 fn identity<V: View>(people: &Drafts<'_, V>, change: &Change<'_>) -> Step<V, Conflict> {
     let Change { before, after, .. } = change;
     let differences = [
@@ -44,11 +46,30 @@ fn identity<V: View>(people: &Drafts<'_, V>, change: &Change<'_>) -> Step<V, Con
         ("birth_date", before.birth_date != after.birth_date),
         ("gender", before.gender != after.gender),
     ];
-    let Some((field, _)) = differences.into_iter().find(|(_, differs)| *differs) else { return Ok(None) };
+    let field = differences.into_iter().find(|(_, differs)| *differs).map(|(field, _)| field);
 
-    let sets_them = |kind| matches!(kind, WriteKind::Birth | WriteKind::Correction | WriteKind::Adoption);
-    let is_registered = book::acts_of(people.view, before.uid)?.iter().any(|act| sets_them(act.kind()));
-    Ok(is_registered.then_some((field, api::LIST_NEEDS_CORRECTION)))
+    let places = [
+        ("birth_place", &before.birth_place, &after.birth_place),
+        ("birth_registration_place", &before.birth_registration_place, &after.birth_registration_place),
+    ];
+    let is_elsewhere = |held: &Option<Address>, new: &Option<Address>| {
+        held.as_ref()
+            .zip(new.as_ref())
+            .is_some_and(|(held, new)| people.map().compare(held, new) == Relation::Different)
+    };
+    let place = places.into_iter().find(|(_, held, new)| is_elsewhere(held, new)).map(|(field, ..)| field);
+    if field.is_none() && place.is_none() {
+        return Ok(None);
+    }
+
+    let acts = book::acts_of(people.view, before.uid)?;
+    let has_any = |kinds: &[WriteKind]| acts.iter().any(|act| kinds.contains(&act.kind()));
+    let field = field.filter(|_| has_any(&[WriteKind::Birth, WriteKind::Correction, WriteKind::Adoption]));
+    let place = place
+        .filter(|_| acts.iter().any(|act| act.kind() == WriteKind::Birth && first_uid(act) == before.uid));
+    Ok(field
+        .map(|field| (field, api::LIST_NEEDS_CORRECTION))
+        .or(place.map(|field| (field, api::LIST_CONTRADICTS_BIRTH))))
 }
 
 /// A record before and after a row, with the stored facts from before it.

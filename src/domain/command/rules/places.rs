@@ -25,21 +25,21 @@ fn align(map: &'static Map, recorded: &Address, stated: &mut Address) -> Option<
     if !is_amended || !has_communes || has_unit_of(recorded, stated) || !map.is_same_home(recorded, stated) {
         return None;
     }
-    let is_current = map.commune(&stated.unit_code).is_some_and(Unit::is_current);
-    let says_more = is_current
-        && stated.unit_edition() == UnitEdition::V34
-        && !matches!(map.compare(recorded, stated), Relation::Within | Relation::Same);
+    let is_withdrawn = map.find(recorded.unit_edition(), &recorded.unit_code).is_some_and(Unit::is_withdrawn);
+    let is_implied = matches!(map.compare(recorded, stated), Relation::Within | Relation::Same);
+    let says_more = map.is_recoded(recorded, stated) && (is_withdrawn || !is_implied);
     let refinement = says_more.then(|| Refinement { recorded: recorded.clone(), stated: stated.clone() });
     set_unit(stated, recorded);
     refinement
 }
 
 fn has_unit_of(one: &Address, other: &Address) -> bool {
-    (one.unit_edition, &one.unit_code) == (other.unit_edition, &other.unit_code)
+    (one.unit_edition, &one.unit_code, one.former_extent)
+        == (other.unit_edition, &other.unit_code, other.former_extent)
 }
 
 fn set_unit(address: &mut Address, from: &Address) {
-    address.unit_edition = from.unit_edition;
+    (address.unit_edition, address.former_extent) = (from.unit_edition, from.former_extent);
     address.unit_code.clone_from(&from.unit_code);
 }
 
@@ -83,6 +83,24 @@ pub(crate) fn align_update<V: View>(people: &mut Drafts<'_, V>, uid: u64) -> Vec
         }
     }
     refinements
+}
+
+/// Keeps the current commune of a home for which a list has a former one.
+pub(crate) fn keep_current_communes<V: View>(people: &mut Drafts<'_, V>, uid: u64) {
+    let (map, row) = (people.map(), people.row(uid));
+    let Some(before) = row.as_ref().and_then(|row| row.person.as_ref()) else { return };
+    let after = people.edit(uid);
+    for (recorded, stated) in [
+        (&before.permanent_residence, &mut after.permanent_residence),
+        (&before.current_residence, &mut after.current_residence),
+    ] {
+        if let (Some(recorded), Some(stated)) = (recorded, stated)
+            && map.is_recoded(stated, recorded)
+            && map.is_same_home(recorded, stated)
+        {
+            set_unit(stated, recorded);
+        }
+    }
 }
 
 /// Aligns the destination of a move with the homes of a mover. Pass the result to [`refine`].

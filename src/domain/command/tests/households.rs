@@ -19,7 +19,13 @@ const TODAY: PartialDate = PartialDate { year: 2026, month: 6, day: 15 };
 
 pub(crate) fn at(unit_code: &str, detail: &str) -> Option<Address> {
     let unit_edition = UnitEdition::V34.into();
-    Some(Address { unit_code: unit_code.into(), unit_edition, detail: detail.into(), country: String::new() })
+    Some(Address {
+        unit_code: unit_code.into(),
+        unit_edition,
+        detail: detail.into(),
+        country: String::new(),
+        former_extent: 0,
+    })
 }
 
 /// A move into a household. People without a role leave their household or stay in it.

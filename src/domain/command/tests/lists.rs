@@ -229,3 +229,24 @@ fn address_with_its_new_code_keeps_its_date_and_its_former_commune() {
         }
     }
 }
+
+#[test]
+fn list_neither_moves_a_birth_nor_brings_back_a_former_commune() {
+    use dancu_proto::registry::{Address, UnitEdition};
+    let mut r = after([moves(1, "Số 1", "2025-08-01")]);
+    let former = at("00040", "Số 1").map(|it| Address { unit_edition: UnitEdition::V63.into(), ..it });
+    let outdated = Person { permanent_residence: former, ..record(&r, 1) };
+    assert!(!applied(&list(&mut r, outdated)).2);
+
+    let child = Person {
+        birth_place: at("00070", ""),
+        ..super::warnings::person("Lê Con", Gender::Male, "1990-01-02")
+    };
+    let birth = super::timelines::documented(super::warnings::born(child, 2, 0), "GKS 1/1990");
+    let uid = applied(&run_confirmed(&mut r, birth.clone())).0;
+    let elsewhere = Person { birth_place: at("00004", ""), ..record(&r, uid) };
+    assert_eq!(refused(&list(&mut r, elsewhere)), (ErrorReason::EventConflict, "person.birth_place"));
+
+    applied(&run_confirmed(&mut r, renames(uid, "Khác", "TLCC 1/2026")));
+    assert!(doubts(&mut r, context(), birth).contains(&Doubt::RecordedAlready));
+}

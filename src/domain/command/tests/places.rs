@@ -199,3 +199,35 @@ fn successor_gets_the_residents_and_a_predecessor_no_others() {
         );
     }
 }
+
+#[test]
+fn former_name_of_a_kept_code_means_only_its_former_territory() {
+    let mut r =
+        after([moves(1, "Số 1", "2010-03-04"), with_commune(moves(2, "Số 1", "2010-03-04"), "00082")]);
+    amend(&mut r, amendment(2025, &[("00070", "Phường Hồ Gươm", &["00070", "00082"])]));
+    let named = |name: &str| {
+        let unit =
+            r.policies().map().addressed(&format!("phường {name}, Hà Nội"), UnitEdition::V34).unwrap().unit;
+        at(unit.code, "Số 1").map(|it| Address { former_extent: unit.former_extent(), ..it })
+    };
+    // The first person's record does not say in which part of the enlarged commune it is.
+    for (name, expected) in [
+        ("Hồ Gươm", [Verdict::Match, Verdict::Match]),
+        ("Hoàn Kiếm", [Verdict::NotAvailable, Verdict::NoMatch]),
+        ("Cửa Nam", [Verdict::NotAvailable, Verdict::Match]),
+    ] {
+        assert_eq!([1, 2].map(|uid| lived_at(&r, uid, named(name), "2015-01-01")), expected, "{name}");
+    }
+}
+
+#[test]
+fn address_under_a_withdrawn_code_is_listed_and_can_be_settled() {
+    let mut r = after([]);
+    amend(&mut r, merger(2025));
+    applied(&run(&mut r, with_commune(moves(1, "Số 1", "2025-03-04"), "00071")));
+    amend(&mut r, Amendment { withdrawn: true, ..merger(2025) });
+    let map = r.policies().map();
+    assert!(map.units_in(map.commune("00082").unwrap()).iter().any(|it| it.code == "00071"));
+    assert!(lists(&mut r, at("00082", "Số 1")));
+    assert_eq!(record(&r, 1).permanent_residence, at("00082", "Số 1"));
+}

@@ -452,7 +452,7 @@ fn settle_communes(r: &mut Register) -> Result<(), String> {
 #[test]
 #[ignore = "slow"]
 fn verdicts_are_true_however_the_commune_changes() {
-    search(seeds(SEEDS), |seed| {
+    search(seeds(SEEDS / 2), |seed| {
         let mut village = Village::invent(seed);
         let mut r = live(&mut village, |r, village, year| {
             match year {

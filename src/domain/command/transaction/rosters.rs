@@ -59,6 +59,12 @@ impl<'a, V: View> Rosters<'a, V> {
         Ok(endings.iter().filter(|it| it.period >= self.now_ms / PERIOD_MS).map(|it| it.count).sum())
     }
 
+    /// Whether [`Self::count`] includes a member.
+    pub(crate) fn is_counted(&self, member: &RosterMember) -> bool {
+        member.subscription.as_ref().is_some_and(|it| !it.records.is_empty())
+            && member.until_ms / PERIOD_MS >= self.now_ms / PERIOD_MS
+    }
+
     /// The number that a reference has or would get, with its member. `None` if others have both of its possible numbers.
     pub(crate) fn find(
         &self,

@@ -86,7 +86,7 @@ fn apply<V: View>(
         check_province(at, feed, holder.unwrap_or(0))?;
         (held.clone(), holder)
     } else if *person_uid == 0 {
-        if held.is_none() {
+        if held.is_none() && old.subscription.as_ref().is_none_or(|it| !it.lost) {
             return Ok(None);
         }
         (SubscriptionRow { reference: reference.clone(), ..SubscriptionRow::default() }, holder)
@@ -96,10 +96,13 @@ fn apply<V: View>(
         check_province(at, feed, person.unwrap_or(0))?;
         let subscription = match held {
             Some(_) if holder != person => return Err(taken().into()),
+            Some(held) if change.has_card => with_card(at, held.clone(), person.unwrap_or(0))?,
             Some(held) => held.clone(),
-            None => begin(at, rosters, feed, reference, records)?,
+            None => {
+                with_card(at, begin(at, rosters, feed, (reference, &old), records)?, person.unwrap_or(0))?
+            }
         };
-        (with_card(at, subscription, person.unwrap_or(0))?, person)
+        (subscription, person)
     };
     if held == Some(&subscription) && old.until_ms == *until_ms {
         return Ok(None);
@@ -129,8 +132,9 @@ fn with_card<V: View>(
     let row = at.view.person(uid).map_err(Stop::View)?;
     let person = row.as_ref().and_then(|row| row.person.as_ref());
     let card = person.and_then(|it| present_card(at.origin.permissions, it, at.counters.time_ms));
-    let (card_type, card_issued_on) = card.map(|it| (it.r#type, it.issued_on)).unwrap_or_default();
-    Ok(SubscriptionRow { card_type, card_issued_on, ..subscription })
+    let (card_type, card_number, card_issued_on) =
+        card.map(|it| (it.r#type, it.number.clone(), it.issued_on)).unwrap_or_default();
+    Ok(SubscriptionRow { card_type, card_number, card_issued_on, ..subscription })
 }
 
 /// A subscription of a later state, as it continues in a restored one. It is lost if that does not have its person.
@@ -163,17 +167,18 @@ fn check_province<V: View>(at: &CommandContext<'_, V>, feed: &Feed, uid: u64) ->
     Ok(())
 }
 
-/// A new subscription, if it is within the limits.
+/// A new subscription, if it is within the limits. `old` is what its reference had before.
 fn begin<V: View>(
     at: &CommandContext<'_, V>,
     rosters: &Rosters<'_, V>,
     feed: &Feed,
-    reference: &str,
+    (reference, old): (&str, &RosterMember),
     records: Vec<u64>,
 ) -> Step<V, SubscriptionRow> {
     let (name, since_ms, uid) =
         (roster::name_of(feed), at.counters.time_ms, records.last().copied().unwrap_or(0));
-    if rosters.count(&name).map_err(Stop::View)? >= feed.max_subscriptions {
+    let others = rosters.count(&name).map_err(Stop::View)?.saturating_sub(rosters.is_counted(old).into());
+    if others >= feed.max_subscriptions {
         let detail = api::SubscriptionLimit { max: feed.max_subscriptions };
         return Stop::rejected(ErrorReason::SubscriptionLimit, "feed", detail);
     }
@@ -186,12 +191,19 @@ fn begin<V: View>(
         let detail = api::SubscriptionPersonLimit { max: MAX_REFERENCES };
         return Stop::rejected(ErrorReason::SubscriptionLimit, "reference", detail);
     }
+    // Its events may not have been read yet.
+    let is_continued =
+        |it: &&SubscriptionRow| at.counters.level >= VERSION_7 && it.records.first() == records.first();
+    let earlier = old.subscription.as_ref().filter(is_continued).map(|it| (it.since_revision, old.until_ms));
+    let (earlier_since_revision, earlier_until_ms) = earlier.unwrap_or_default();
     let withheld_ms = u64::from(at.origin.permissions.withheld_days()) * DAY_MS;
     Ok(SubscriptionRow {
         reference: reference.to_owned(),
         records,
         since_revision: at.counters.revision,
         since_ms,
+        earlier_since_revision,
+        earlier_until_ms,
         withheld_until_ms: if withheld_ms == 0 { 0 } else { since_ms + withheld_ms },
         ..SubscriptionRow::default()
     })

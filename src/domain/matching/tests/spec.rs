@@ -225,6 +225,7 @@ fn address(text: &str) -> Address {
         unit_edition: edition.into(),
         detail: detail.to_owned(),
         country: country.to_owned(),
+        former_extent: 0,
     }
 }
 

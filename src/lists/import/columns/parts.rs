@@ -194,6 +194,9 @@ fn address(address: &mut Value, field: &str, remarks: &mut Vec<Rejection>) -> Re
     };
     address["unit_code"] = json!(found.unit.code);
     address["unit_edition"] = json!(word(found.unit.edition));
+    if found.unit.former_extent() != 0 {
+        address["former_extent"] = json!(found.unit.former_extent());
+    }
     address["detail"] = json!(found.rest);
     Ok(())
 }

@@ -72,7 +72,7 @@ pub fn address(text: &str) -> Result<Address, Message> {
 
 fn at(unit: &Unit, detail: String) -> Address {
     let (unit_code, unit_edition) = (unit.code.to_owned(), unit.edition.into());
-    Address { unit_code, unit_edition, detail, ..Address::default() }
+    Address { unit_code, unit_edition, detail, former_extent: unit.former_extent(), ..Address::default() }
 }
 
 /// The unit with a code and its edition, as in 00070@v34.

@@ -8,9 +8,9 @@ use dancu_proto::error::reject;
 use dancu_proto::registry::person_key::Key;
 use dancu_proto::registry::write_outcome::Outcome;
 use dancu_proto::registry::{
-    Attribute, AttributeVerdict, ErrorReason, Rejection, RequestContext, SubjectResult, SubscribeRequest,
-    SubscribeResponse, Subscription, SubscriptionResult, UnsubscribeRequest, UnsubscribeResponse, Verdict,
-    VerificationOutcome, WriteOutcome,
+    Attribute, AttributeVerdict, Caveat, ErrorReason, Rejection, RequestContext, SubjectResult,
+    SubscribeRequest, SubscribeResponse, Subscription, SubscriptionResult, UnsubscribeRequest,
+    UnsubscribeResponse, Verdict, VerificationOutcome, WriteOutcome,
 };
 use dancu_proto::store::command::Op;
 use dancu_proto::store::reply::Reply;
@@ -112,7 +112,8 @@ async fn examine(
         let rejected =
             may_verify_names.clone().err().filter(|_| is_card).or_else(|| required.failure(&verification));
         if rejected.is_none() {
-            accepted.push((position, SubscriptionChange { person_uid, ..change }));
+            let has_card = is_card && verification.caveats().all(|it| it != Caveat::DocumentNotChecked);
+            accepted.push((position, SubscriptionChange { person_uid, has_card, ..change }));
         }
         results[position] =
             SubscriptionResult { subscribed: false, verification: Some(verification), rejected };

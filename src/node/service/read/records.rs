@@ -442,12 +442,13 @@ impl Records {
         let entry = self.state.book_entry(row)?;
         for party in entry.parties.iter().filter(|party| party.person_uid != 0) {
             if self.redaction(party.person_uid)?.is_active() && !matches!(self.sight, Sight::Through(_)) {
-                let CivilAct { number, duplicate, annulled, registered_on, .. } = entry;
+                let CivilAct { number, duplicate, annulled, registered_on, on, .. } = entry;
                 return Ok(CivilAct {
                     number,
                     duplicate,
                     annulled,
                     registered_on,
+                    on,
                     person_uids: Vec::new(),
                     ..row.clone()
                 });

@@ -273,13 +273,7 @@ async fn issue(
 ) -> Result<Extract, ClientError> {
     let act = entry(request, kind, person).await?;
     let recorded = json::fields(person);
-    // The office's own entry names all parties as registered, so the relatives are not looked up.
-    let agency = request.context.office.as_ref().map(|office| office.agency.agency_id.as_str());
-    let has_entry = act.as_ref().is_some_and(|act| {
-        Some(act.agency_id.as_str()) == agency && !act.parties.is_empty() && !act.parties_lost
-    });
-    let is_wanted = move |field: &PersonField| !has_entry || *field != PersonField::Relations;
-    let wanted = IDENTITY.iter().chain(kind.fields).copied().filter(is_wanted);
+    let wanted = IDENTITY.iter().chain(kind.fields).copied();
     let fields: Vec<PersonField> =
         wanted.clone().filter(|field| recorded.contains_key(json::word(*field))).collect();
     let identity: Vec<PersonField> = IDENTITY.into_iter().filter(|field| !withheld.contains(field)).collect();
@@ -287,7 +281,7 @@ async fn issue(
         HOUSEHOLD => household(request).await?,
         _ => attributes(request, m::EXTRACT_PERSON, person.uid, &fields).await?,
     }];
-    for (relation, heading) in kind.relatives.iter().filter(|_| !has_entry) {
+    for (relation, heading) in kind.relatives {
         // A link takes precedence over a stated relative.
         let of_kind = person.relations.iter().filter(|it| it.kind() == *relation);
         let Some(relative) = of_kind.min_by_key(|it| it.person_uid == 0) else { continue };
@@ -301,6 +295,15 @@ async fn issue(
             Err(error) if error.reason() == ErrorReason::PersonNotFound => {}
             Err(error) => return Err(error),
         }
+    }
+    // The office's own entry names all parties as registered, so it replaces the list of relatives on paper. The receipt keeps
+    // that list, which ties the other sections to the first.
+    let agency = request.context.office.as_ref().map(|office| office.agency.agency_id.as_str());
+    let has_entry = act.as_ref().is_some_and(|act| {
+        Some(act.agency_id.as_str()) == agency && !act.parties.is_empty() && !act.parties_lost
+    });
+    if has_entry && let Some(Section { facts: Facts::Person(person), .. }) = sections.first_mut() {
+        person.relations.clear();
     }
     let attested = sections.first().and_then(|section| section.proof.as_ref()).map(|proof| &proof.attested);
     Ok(Extract {

@@ -84,6 +84,7 @@ fn digest(body: &[u8], request: &FindPersonsRequest) -> [u8; DIGEST] {
     let unit = request.unit.as_ref().map(|unit| Address {
         unit_code: unit.unit_code.clone(),
         unit_edition: unit.unit_edition,
+        former_extent: unit.former_extent,
         ..Address::default()
     });
     let searched = FindPersonsRequest {

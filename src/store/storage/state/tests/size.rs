@@ -152,6 +152,7 @@ fn move_takes_less_than_1500_bytes_of_the_log() {
                 unit_edition: UnitEdition::V34.into(),
                 detail: format!("Số {uid}, đường Láng"),
                 country: String::new(),
+                former_extent: 0,
             };
             let patch = PatchPerson {
                 key: Some(by_uid(uid)),

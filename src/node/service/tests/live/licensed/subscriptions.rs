@@ -495,6 +495,10 @@ async fn snapshot_has_the_state_of_the_card_that_the_subscriber_knows() {
     .await;
     assert_eq!(state(&mut bank).await, Replaced);
     bank.subscribe("c", called(1, NAME)).await.unwrap();
+    assert_eq!(state(&mut bank).await, Replaced, "no card was presented");
+    let PartialDate { year, month, day } = dancu_domain::date::day_in_viet_nam(now_ms());
+    let card_qr = format!("{}||{NAME}|17051990|Nữ||{day:02}{month:02}{year}", person(1).personal_id);
+    bank.subscribe("c", Subject { card_qr, ..Subject::default() }).await.unwrap();
     assert_eq!(state(&mut bank).await, InForce);
     bank.server.shutdown().await;
 }

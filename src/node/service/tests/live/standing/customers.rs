@@ -13,7 +13,7 @@ use rand_chacha::ChaCha8Rng;
 use super::cards::qr;
 use super::*;
 
-const HAMLET: &str = "Thôn Đông";
+const HAMLET: &str = "Số 1, thôn Đông";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
@@ -74,7 +74,10 @@ fn customer(
     let weakest_permitted = random.random();
     let claims = vec![
         Claim { weakest_permitted, ..name_claim(&as_stored(&name)) },
-        residence(at(claimed, &as_stored(HAMLET)), weakest_permitted),
+        residence(
+            at(claimed, [HAMLET, "1 THON DONG", "SO 1 THON DONG"][serial as usize % 3]),
+            weakest_permitted,
+        ),
     ];
     let card_qr = qr(serial, &name, &format!("0108{}", issued_on.year));
     (record, Subject { card_qr, claims, ..Subject::default() })

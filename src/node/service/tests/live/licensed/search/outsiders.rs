@@ -98,7 +98,10 @@ async fn search(registers: &Registers, seed: u64) -> usize {
                 "seed {seed}: a free guess: {answer:?}"
             );
             assert!(is_hidden(n).await, "seed {seed}: {method} gives access");
-            answers.push(answer);
+            // An impediment of an earlier seed has left the two books with different numbers of entries.
+            let is_kept =
+                |line: &&str| !line.starts_with("/entry/number=") && !line.starts_with("/entry/next=");
+            answers.push(answer.map(|text| text.lines().filter(is_kept).collect::<Vec<_>>().join("\n")));
         }
         if answers[0] != answers[1] {
             assert!(IMPEDIMENTS.contains(&hidden), "seed {seed}: {method} tells {hidden:?}: {answers:#?}");
