@@ -463,8 +463,16 @@ impl Registers {
         people.any(|person| limit != REFUSED || state.guesses(AGENCY, person.uid).unwrap().is_some())
     }
 
-    /// Makes the next uid and the revision equal in both registries.
-    async fn level(&self) {
+    /// Makes the next uid, the revision and the agency's register books equal in both registries.
+    async fn level(&mut self) {
+        // An act that only one registry has accepted would shift the numbers of all later ones.
+        if book_numbers(&self.servers[0]) != book_numbers(&self.servers[1]) {
+            let Self { servers, agencies, approvers, .. } = Self::ready().await;
+            (self.agencies, self.approvers) = (agencies, approvers);
+            for server in std::mem::replace(&mut self.servers, servers) {
+                server.shutdown().await;
+            }
+        }
         let somebody = || of_crowd(0, CROWD[0]);
         let mut at = [(0, 0); 2];
         for (at, server) in at.iter_mut().zip(&self.servers) {
@@ -499,6 +507,13 @@ fn marry(person: &mut Person, spouse: &Person) {
     let name = spouse.full_name();
     person.relations.retain(|relation| relation.kind() != RelationKind::Spouse);
     person.relations.push(RelatedPerson { kind: RelationKind::Spouse.into(), name, ..Default::default() });
+}
+
+/// The kind, year and number of each entry in the agency's register books.
+fn book_numbers(server: &Server) -> BTreeSet<(i32, u32, u32)> {
+    let state = server.node.replica().unwrap().state.view();
+    let entries = state.acts(dancu_domain::book::Index::Office(AGENCY), "", usize::MAX).unwrap();
+    entries.into_iter().map(|(_, act)| (act.kind, act.year, act.number)).collect()
 }
 
 /// The sizes of the node's own audit log and of the write log.

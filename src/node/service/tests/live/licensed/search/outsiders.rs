@@ -98,10 +98,7 @@ async fn search(registers: &Registers, seed: u64) -> usize {
                 "seed {seed}: a free guess: {answer:?}"
             );
             assert!(is_hidden(n).await, "seed {seed}: {method} gives access");
-            // An impediment of an earlier seed has left the two books with different numbers of entries.
-            let is_kept =
-                |line: &&str| !line.starts_with("/entry/number=") && !line.starts_with("/entry/next=");
-            answers.push(answer.map(|text| text.lines().filter(is_kept).collect::<Vec<_>>().join("\n")));
+            answers.push(answer);
         }
         if answers[0] != answers[1] {
             assert!(IMPEDIMENTS.contains(&hidden), "seed {seed}: {method} tells {hidden:?}: {answers:#?}");
@@ -115,7 +112,7 @@ async fn search(registers: &Registers, seed: u64) -> usize {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn licence_tells_only_the_impediments_of_an_outsider_and_counts_each_guess() {
-    let registers = Registers::without_people().await;
+    let mut registers = Registers::without_people().await;
     let (seeds, mut accepted) = (seeds(SEEDS), 0);
     for seed in seeds.clone() {
         accepted += search(&registers, seed).await;
