@@ -1,6 +1,8 @@
 //! Tests the web console's pages for registry clerks. Acting as a browser, the tests find people, record life events exactly once,
 //! and print extracts.
 
+mod oracle;
+
 use std::thread;
 
 use dancu_harness::browser::Browser;
@@ -48,13 +50,18 @@ impl Desk {
         json(&mut dancu([&["--json"], arguments, &["-e", &self.dev.address(0)]].concat()), 0)
     }
 
-    /// Issues a certificate, and starts a console with it.
-    fn console_of(&self, holder: &[&str], options: &str) -> Browser {
+    /// Issues a certificate, and returns its directory.
+    fn issue(&self, holder: &[&str]) -> String {
         let certificates = self.dev.folder("tls").ancestors().nth(2).unwrap().to_str().unwrap().to_owned();
         let issued = json(dancu(["--json", "certs", "issue", "--folder", &certificates]).args(holder), 0);
-        let tls = issued["tls"].as_str().unwrap();
+        issued["tls"].as_str().unwrap().to_owned()
+    }
+
+    /// Issues a certificate, and starts a console with it.
+    fn console_of(&self, holder: &[&str], options: &str) -> Browser {
+        let tls = self.issue(holder);
         Browser::of(
-            dancu(["--json", "console", "--tls", tls, "-e", &self.dev.address(0)]).args(options.split(' ')),
+            dancu(["--json", "console", "--tls", &tls, "-e", &self.dev.address(0)]).args(options.split(' ')),
         )
     }
 
