@@ -5,8 +5,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use dancu_methods::Method;
-use dancu_proto::registry::WriteStreamResponse;
 use dancu_proto::registry::streamed_write_result::Result as Answer;
+use dancu_proto::registry::{DiscloseAccessesResponse, WriteStreamResponse};
 use prost::Message as _;
 use serde_json::Value;
 use tonic::Status;
@@ -46,7 +46,7 @@ pub fn normalized(
         let details: Vec<_> = details.iter().filter_map(|line| common(line)).collect();
         format!("{:?} {} {details:?}", refused.code(), refused.message())
     })?;
-    let words = types.answer(method, &answer.unwrap_or_default());
+    let words = types.answer(method, &grouped_by_log(method, answer.unwrap_or_default()));
     let words: Vec<_> = words.lines().map(opened).collect();
     let text: Vec<_> = words.iter().flat_map(|line| line.lines()).filter_map(common).collect();
     let text = text.join("\n");
@@ -63,6 +63,17 @@ fn as_unary(method: &str, answer: Option<Bytes>) -> Result<Option<Bytes>, Status
         return Err(Status::with_details(error.code.into(), &error.message, result.status_details.clone()));
     }
     Ok(answer)
+}
+
+/// Groups disclosed accesses by their log, and keeps the order within each. A call can leave a record in two logs, and their order
+/// depends on whether the clock advanced between them.
+fn grouped_by_log(method: &str, answer: Bytes) -> Bytes {
+    if method != Method::AuditDiscloseAccesses.name() {
+        return answer;
+    }
+    let mut response = DiscloseAccessesResponse::decode(answer).unwrap();
+    response.accesses.sort_by_key(|disclosed| disclosed.access.as_ref().map(|access| access.node_id));
+    response.encode_to_vec().into()
 }
 
 pub const REFUSED: &str = "a refused write";
