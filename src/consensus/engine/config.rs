@@ -1,5 +1,6 @@
 //! The settings of openraft.
 
+use dancu_defects::{self as defect, Defect};
 use dancu_runtime::config::RaftConfig;
 use dancu_store::storage::data_dir::Identity;
 use openraft::{Config, SnapshotPolicy};
@@ -28,6 +29,8 @@ pub fn openraft_config(config: &RaftConfig, identity: &Identity) -> Result<Confi
         // By default a restarted leader would start an election without a pre-vote, and so depose
         // its successor.
         enable_leader_restore: Some(false),
+        // Otherwise an assertion in openraft stops the leader before this bug can lose a write.
+        allow_log_reversion: defect::has(Defect::AckBeforeCommit).then_some(true),
         ..Config::default()
     }
     .validate()
