@@ -43,6 +43,7 @@
 //! | partially received requests | each 16 KiB must arrive within 10 s; at most 64 MiB per connection | they occupy memory |
 //! | header list | 16 KiB | headers are read before any check runs |
 //! | pending reset streams | 1,024 | stops HTTP/2 rapid-reset attacks, but lets a client cancel all of its streams at once |
+//! | streams reset for protocol errors | 256 in the life of a connection | each queues a frame, also for a client that never reads |
 //! | keepalive | a ping every 30 s, answered within 10 s | closes half-open connections |
 //! | wait for the next HTTP/1.1 request | 30 s | closes slow and idle connections, since HTTP/1.1 has no pings |
 //! | connection age | unlimited | clients stay with one node until it restarts |
@@ -57,6 +58,7 @@ mod connect;
 mod connections;
 mod deadline;
 mod dispatch;
+mod drained_body;
 pub(crate) mod endpoints;
 mod gateway;
 mod guesses;

@@ -23,6 +23,7 @@ use tonic::body::Body;
 
 use super::caller::Caller;
 use super::dispatch::{ConnectionContext, Dispatcher};
+use super::drained_body::DrainedBody;
 use super::request_body::RequestBody;
 
 /// Maximum number of streams on one connection.
@@ -80,9 +81,12 @@ async fn serve_connection<I>(
         // Client streams have no deadline.
         let is_client_stream = dancu_methods::Method::from_path(request.uri().path())
             .is_some_and(dancu_methods::Method::streams_requests);
+        let is_http_2 = request.version() == Version::HTTP_2;
         let request = request.map(|body| {
             if is_client_stream {
                 Body::new(body)
+            } else if is_http_2 {
+                Body::new(RequestBody::new(DrainedBody::new(body), connection.incomplete_bytes.clone()))
             } else {
                 Body::new(RequestBody::new(body, connection.incomplete_bytes.clone()))
             }

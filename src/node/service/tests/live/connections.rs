@@ -1,6 +1,8 @@
 //! Tests the connection limit, clients that do not read their responses, and load shedding.
 
 use dancu_proto::registry::{VerifyStreamRequest, VerifyStreamResponse};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
 use tonic::transport::Endpoint;
 
 use super::*;
@@ -142,5 +144,92 @@ async fn lagging_server_refuses_all_but_a_few_requests() {
     assert!(refusal.get_details_retry_info().unwrap().retry_delay.is_some());
     busy.iter().for_each(tokio::task::JoinHandle::abort);
     eventually(|| async { server.read(id(1), ReadOptions::default()).await.is_ok() }).await;
+    server.shutdown().await;
+}
+
+/// The types and flags of HTTP/2 frames (RFC 9113, section 6).
+const DATA: u8 = 0;
+const HEADERS: u8 = 1;
+const SETTINGS: u8 = 4;
+const PING: u8 = 6;
+const GOAWAY: u8 = 7;
+const END_STREAM: u8 = 1;
+const END_HEADERS: u8 = 4;
+
+/// An HTTP/2 client that can send a frame after the response, as if the two had crossed on the network.
+struct Frames(TcpStream);
+
+impl Frames {
+    async fn connect(server: &Server) -> Self {
+        let mut frames =
+            Self(TcpStream::connect(server.address.trim_start_matches("http://")).await.unwrap());
+        frames.0.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
+        frames.send(SETTINGS, 0, 0, &[]).await;
+        frames
+    }
+
+    async fn send(&mut self, kind: u8, flags: u8, stream: u32, payload: &[u8]) {
+        let length = u32::try_from(payload.len()).unwrap().to_be_bytes();
+        let frame = [&length[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat();
+        self.0.write_all(&frame).await.expect("the connection stays open");
+    }
+
+    async fn post(&mut self, stream: u32, path: &str, content_type: &str) {
+        let mut block = Vec::new();
+        for (name, value) in
+            [(":method", "POST"), (":scheme", "http"), (":path", path), ("content-type", content_type)]
+        {
+            // A literal field without indexing (RFC 7541, section 6.2.2).
+            block.push(0);
+            for text in [name, value] {
+                block.push(u8::try_from(text.len()).unwrap());
+                block.extend(text.bytes());
+            }
+        }
+        self.send(HEADERS, END_HEADERS, stream, &block).await;
+    }
+
+    async fn wait_for(&mut self, kind: u8) {
+        loop {
+            let mut head = [0; 9];
+            self.0.read_exact(&mut head).await.expect("the connection stays open");
+            let mut payload = vec![0; u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize];
+            self.0.read_exact(&mut payload).await.unwrap();
+            assert_ne!(head[3], GOAWAY, "{}", String::from_utf8_lossy(&payload));
+            if head[3] == kind {
+                return;
+            }
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn calls_rejected_before_their_message_arrives_leave_the_connection_open() {
+    let server = Server::ready(LimitsConfig::default()).await;
+    let verify = format!("/{}/Verify", dancu_methods::Method::VerificationVerify.service());
+    let too_large = [0, 0x7f, 0xff, 0xff, 0xff];
+    for (path, content_type, beginning) in [
+        ("/no.Such/Method", "application/grpc", &[0][..]),
+        ("/no.Such/Method", "application/json", b"{"),
+        (&verify, "application/grpc", &too_large),
+    ] {
+        let mut client = Frames::connect(&server).await;
+        let streams = (1..1000).step_by(2);
+        let exchange = async {
+            for stream in streams.clone() {
+                client.post(stream, path, content_type).await;
+                client.send(DATA, 0, stream, beginning).await;
+            }
+            for _ in streams.clone() {
+                client.wait_for(HEADERS).await;
+            }
+            for stream in streams {
+                client.send(DATA, END_STREAM, stream, &[0; 300]).await;
+            }
+            client.send(PING, 0, 0, &[0; 8]).await;
+            client.wait_for(PING).await;
+        };
+        tokio::time::timeout(TIMEOUT, exchange).await.expect("each call is rejected at once");
+    }
     server.shutdown().await;
 }
