@@ -4,8 +4,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::{fs, io};
 
-use super::command::run;
-
 /// An active injection.
 pub struct Injector {
     strace: Child,
@@ -42,10 +40,11 @@ impl Injector {
     /// Detaches from the process, and returns whether a fault was injected into any call.
     ///
     /// # Errors
-    /// If waiting for strace to exit fails.
+    /// If strace cannot be ended.
     pub fn end(mut self) -> io::Result<bool> {
-        // Terminate strace with a signal so that it detaches. It may already have exited with the traced process.
-        let _ = run(&format!("kill -TERM {}", self.strace.id()));
+        // The kernel detaches a killed tracer. After SIGTERM, strace detaches by itself, and can deadlock if the process is exiting:
+        // it waits for the main thread, which is only reported once strace has reaped the other threads.
+        self.strace.kill()?;
         self.strace.wait()?;
         Ok(self.has_injected())
     }
