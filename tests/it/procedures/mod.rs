@@ -12,6 +12,8 @@ mod load;
 mod mishaps;
 mod site;
 
+use std::collections::BTreeSet;
+
 use dancu::cli::lab::fleet::master_key;
 use dancu::config::Role;
 use dancu::proto::cluster::EncryptionState;
@@ -141,8 +143,23 @@ impl Site {
             .await;
         }
         if !has_disk {
+            self.await_equal_copies(node_id).await;
             self.forget_reported_reads(self.with_role(Role::Central)[0], 0).await;
         }
+    }
+
+    /// Waits until the voters have exchanged the last records of a lost node. Those are unsigned, so a salvage could not recover them
+    /// if the next procedure killed the only voter that has them.
+    async fn await_equal_copies(&self, node_id: u64) {
+        until(async || {
+            let mut sizes = BTreeSet::new();
+            for voter in self.with_role(Role::Central) {
+                let (_, coverage) = self.trail(voter).await?;
+                sizes.insert(coverage.iter().filter(|log| log.node_id == node_id).map(|log| log.held).max());
+            }
+            (sizes.len() == 1).then_some(()).ok_or(format!("the copies of log {node_id} differ: {sizes:?}"))
+        })
+        .await;
     }
 
     async fn rotate_keys(&mut self) {
