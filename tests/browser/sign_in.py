@@ -204,10 +204,18 @@ def rotate_key(provider, others):
     stay(*others)
 
 
+def final_content(page):
+    """The HTML of the page at which the browser stops. Unlike page.content(), a locator retries if the page navigates meanwhile."""
+    document = page.locator("html:has(body):not(:has(meta[http-equiv=refresh]))")
+    document.wait_for(state="attached")
+    page.wait_for_load_state("networkidle")
+    return document.inner_html()
+
+
 def is_signed_out(page):
     """Asserts that a browser shows nothing of the registry, and has no session."""
-    page.wait_for_load_state("networkidle")
-    assert "Trần Thị Bình" not in page.content() and NAME not in page.content(), page.url
+    content = final_content(page)
+    assert "Trần Thị Bình" not in content and NAME not in content, page.url
     assert page.request.get(f"{CONSOLE}/session").text() == "0"
 
 
@@ -273,8 +281,8 @@ def revoke(playwright, provider, stranger):
 
 
 def is_revoked(page):
-    page.wait_for_load_state("networkidle")
-    return "no longer accepts this sign-in" in page.content() or "no agency lists" in page.content()
+    content = final_content(page)
+    return "no longer accepts this sign-in" in content or "no agency lists" in content
 
 
 def main():
