@@ -15,6 +15,12 @@ pub fn short_log(config: &mut NodeConfig) {
     config.raft.catch_up_mb = 0;
 }
 
+/// Like [`short_log`], but a node can catch up during writes: it needs the entries that are written while it receives a snapshot.
+fn small_budget(config: &mut NodeConfig) {
+    short_log(config);
+    config.raft.catch_up_mb = 1;
+}
+
 /// Retains only one entry before a snapshot.
 pub fn no_log(config: &mut NodeConfig) {
     config.raft.keep_entries = 1;
@@ -24,11 +30,6 @@ pub fn no_log(config: &mut NodeConfig) {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_snapshot_adds_a_node_during_writes() {
-    // A new node needs the log that is written while it receives its snapshot.
-    let small_budget = |config: &mut NodeConfig| {
-        short_log(config);
-        config.raft.catch_up_mb = 1;
-    };
     let mut cluster = Cluster::start_with(3, 0, small_budget).await;
     let request = || api::create("before-the-snapshot", citizen(1));
     let first = api::registry(&cluster.node(0).client_address()).create_person(request()).await.unwrap();
@@ -74,7 +75,7 @@ async fn cluster_snapshot_adds_a_node_during_writes() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn cluster_snapshot_restores_a_node_after_a_long_absence() {
-    let mut cluster = Cluster::start_with(3, 1, short_log).await;
+    let mut cluster = Cluster::start_with(3, 1, small_budget).await;
     let away = cluster.named("province-1");
     cluster.node(away).kill().unwrap();
     let behind = cluster.leader().await;
