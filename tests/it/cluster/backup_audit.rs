@@ -413,3 +413,46 @@ async fn cluster_salvages_the_audit_records_of_a_node_that_cannot_start() {
     .await;
     run(&["backup", "drill", to, "--key", key, "-e", &second, "--scratch", scratch]);
 }
+
+/// Only one voter has the last, unsigned reads of a lost province, and then that voter is removed too.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn cluster_salvage_keeps_a_directory_with_records_that_the_voters_cannot_verify() {
+    const HOLDER: usize = 2;
+    const PROVINCE: usize = 3;
+    let mut cluster =
+        Cluster::start_with(3, 1, |config| config.audit.checkpoint_interval_ms = 3_600_000).await;
+    let addresses = cluster.fleet.client_addresses();
+    let voter = &addresses[0];
+    api::registry(voter).create_person(api::create("add", citizen(1))).await.unwrap();
+    cluster.catch_up().await;
+
+    // The remaining voters get three records of each log, because the request for a checkpoint is audited too.
+    for i in [HOLDER, PROVINCE] {
+        assert_eq!(read(addresses[i].clone(), i, 1, 1).await.len(), 1);
+        run(&["audit", "checkpoint", "-e", &addresses[i]]);
+        assert_eq!(read(addresses[i].clone(), 10 + i, 1, 1).await.len(), 1);
+    }
+    for address in &addresses[..HOLDER] {
+        let is_copied = async || history(address, 1).await.filter(|reads| reads.len() == 4);
+        eventually("a remaining voter to have the first reads", TIMEOUT, is_copied).await;
+    }
+
+    (0..HOLDER).for_each(|i| cluster.node(i).kill().unwrap());
+    assert_eq!(read(addresses[PROVINCE].clone(), 20, 1, 2).await.len(), 2);
+    eventually("the last voter to copy two more reads", TIMEOUT, async || {
+        (cluster.metric_or_zero(HOLDER, "audit_carried_position{node=\"4\"}") >= 5.0).then_some(())
+    })
+    .await;
+    (HOLDER..=PROVINCE).for_each(|i| cluster.node(i).kill().unwrap());
+    (0..HOLDER).for_each(|i| cluster.node(i).start().unwrap());
+    cluster.ready(0).await;
+    for node_id in ["4", "3"] {
+        run(&["cluster", "remove", node_id, "--force", "-e", voter]);
+    }
+
+    let mut salvage = command::dancu(["audit", "salvage", "-e", voter, "--json", "--config"]);
+    let result = command::json(salvage.arg(cluster.node(HOLDER).config_file()), 1);
+    let problem = result["problem"].as_str().unwrap();
+    assert!(problem.starts_with("KEEP THE DATA DIRECTORY: it has records of node 4, from 3 on"), "{result}");
+}
