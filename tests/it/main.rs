@@ -18,6 +18,7 @@ mod import;
 mod import_ward;
 mod installation;
 mod manual;
+mod nested_json;
 mod node_flood;
 mod node_service_manager;
 mod node_trouble;
