@@ -159,7 +159,10 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             hooks::record(|| hooks::Event::Applied(last));
         }
         let state = self.state.clone();
-        Ok(machine::blocking(move || state.install(&snapshot)).await??)
+        machine::blocking(move || state.install(&snapshot)).await??;
+        self.agreement.installed();
+        self.metrics.snapshots_installed_total.inc();
+        Ok(())
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<RaftSnapshot>, io::Error> {

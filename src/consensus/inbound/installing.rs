@@ -120,12 +120,9 @@ impl Inbound {
 
         // In its own task, so that a broken connection does not waste the whole transfer.
         let installing = self.receiving.installing.clone().lock_owned().await;
-        let metrics = metrics.clone();
         let inbound = self.clone();
         let installed = tokio::spawn(async move {
-            let is_new = matches!(received, Offered::Arriving(_));
             let response = inbound.install(vote, received).await;
-            metrics.snapshots_installed_total.inc_by(u64::from(is_new && response.is_ok()));
             if response.is_err() {
                 inbound.receiving.abandon();
             }
@@ -172,7 +169,8 @@ impl Inbound {
         })
     }
 
-    /// Checks a complete snapshot and makes it this node's state.
+    /// Checks a complete snapshot and passes it to Raft. Success does not mean that the state was
+    /// replaced: Raft ignores a snapshot whose entries this node has already committed.
     async fn install(&self, mut vote: Vote, received: Offered) -> Result<SendSnapshotResponse, Status> {
         let snapshot = match received {
             Offered::Arriving(mut incoming) => snapshot::blocking(move || incoming.finish()).await?,
@@ -199,7 +197,6 @@ impl Inbound {
             let response =
                 self.context.raft.install_full_snapshot(vote, offered).await.map_err(unavailable)?;
             if response.vote == vote {
-                self.context.agreement.installed();
                 return Ok(SendSnapshotResponse { vote: Some(convert::vote(&vote)) });
             }
 

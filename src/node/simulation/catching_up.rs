@@ -81,6 +81,36 @@ fn absent_province_catches_up_from_the_log_of_a_new_leader() {
 
 #[test]
 #[ignore = "slow"]
+fn node_that_is_ahead_of_a_snapshot_does_not_install_it() {
+    for is_voter in [false, true] {
+        let mut script = start(0);
+        let voters = script.voters();
+        let leader = voters[0];
+        let receiver = if is_voter { voters[2] } else { script.cluster.hosts().len() - 1 };
+        finish(&mut script);
+        let installed = |cluster: &Cluster| cluster.total(|metrics| &metrics.snapshots_installed_total);
+        let installed_before = installed(&script.cluster);
+        let received_before = received_bytes(&script.cluster);
+
+        // The node applies the entries, but the leader never learns that, and purges them.
+        let acknowledged = script.node(receiver).status().applied_index;
+        script.impair(&[(&[leader], &[receiver], Effect::ClogResponses)]);
+        script.write(leader, 30);
+        cut_off(&script, receiver);
+        script.until("a purged log", |cluster| {
+            cluster.hosts()[leader].node().unwrap().status().purged_index > acknowledged
+        });
+        assert!(script.node(receiver).status().applied_index >= script.node(leader).status().snapshot_index);
+
+        script.impair(&[]);
+        script.until("a snapshot", |cluster| received_bytes(cluster) > received_before);
+        finish(&mut script);
+        assert_eq!(installed(&script.cluster), installed_before, "voter: {is_voter}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn snapshot_transfer_survives_changes_of_leader_and_restarts() {
     for (is_voter, restarts_supplier, restarts_receiver) in [
         (false, false, false),
