@@ -101,8 +101,9 @@ const EPOCH: Duration = Duration::from_secs(1_800_000_000);
 const FAULT_DURATION: Duration = Duration::from_secs(12);
 /// Simulated time within which the cluster must be formed, and must have recovered after the last fault.
 const TIMEOUT: Duration = Duration::from_secs(40);
-/// Number of seeds in a normal run, starting from 1.
-const SEEDS: u64 = 60;
+/// Number of seeds in a normal run, starting from 1. Few, because a seed takes four times as long without optimization as in
+/// `scripts/faults/simulate`.
+const SEEDS: u64 = 10;
 /// A run with this many seeds must reach every rare state.
 const LONG_RUN: u64 = 1000;
 
