@@ -9,6 +9,7 @@ use dancu::cli::lab::bootstrap;
 use dancu::cli::lab::fleet::{Advertise, Host};
 use dancu::config::Role;
 use dancu::proto::cluster::NodeState;
+use dancu::proto::registry::ErrorReason;
 use dancu::testing::{Wrong, falsify};
 use dancu_harness::distance::{Distance, apart};
 use dancu_harness::{Cluster, Place, TIMEOUT, command, damage, eventually};
@@ -396,7 +397,7 @@ impl Lab {
         .await;
         self.cluster.node(node).kill()?;
         if !is_drained {
-            self.salvage(node).await?;
+            self.salvage(node, old).await?;
         }
         let process = self.cluster.node(node);
         process.wipe()?;
@@ -427,7 +428,7 @@ impl Lab {
     }
 
     /// Gives the voters the audit records of a removed node, as the manual requires before its data directory is wiped.
-    async fn salvage(&self, node: usize) -> Result<(), RunError> {
+    async fn salvage(&self, node: usize, node_id: u64) -> Result<(), RunError> {
         // Another fault may have cut off a voter, or cost the cluster its quorum.
         let (nodes, deadline, mut voter) = (&self.cluster.fleet.nodes, Instant::now() + 3 * TIMEOUT, node);
         loop {
@@ -439,8 +440,14 @@ impl Lab {
                 command::dancu(["audit", "salvage", "-e", &nodes[voter].client_address(), "--config"]);
             let output = tokio::task::block_in_place(|| salvage.arg(nodes[node].config_file()).output())?;
             let (code, printed, error) = command::ended(output);
-            // The manual states this limit.
-            if code == 0 || error.contains("never committed a checkpoint") {
+            if code == 0 {
+                return Ok(());
+            }
+            // The manual states this limit: without a checkpoint, the cluster does not know the key that proves the records.
+            if printed.contains("before its first checkpoint")
+                && let Err(missing) = self.cluster.only(voter).checkpoint(node_id).await
+                && missing.reason() == ErrorReason::AccessUnknown
+            {
                 return Ok(());
             }
             if Instant::now() >= deadline {
