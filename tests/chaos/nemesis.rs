@@ -14,7 +14,7 @@ use super::watch::Watch;
 
 /// The maximum number of concurrent faults.
 const MAX_CONCURRENT: usize = 2;
-/// How long a run may be extended to inject the kinds of fault that it has not yet covered.
+/// How long a run that is past its end may continue without covering another kind of fault.
 const GRACE: Duration = Duration::from_secs(90);
 /// Pause between two steps in milliseconds: sometimes long enough for an election, sometimes not.
 const STEP_MS: std::ops::Range<u64> = 200..2500;
@@ -105,7 +105,8 @@ impl Nemesis {
         let made = |fault: &Fault| self.past.iter().any(|one| one.fault == *fault);
         self.bag = self.faults.iter().copied().filter(|fault| !made(fault)).collect();
         self.ending = true;
-        !self.bag.is_empty() && Instant::now() < end + GRACE
+        let last_covered = self.past.last().map_or(end, |one| self.begun + Duration::from_secs_f64(one.to));
+        !self.bag.is_empty() && Instant::now() < end.max(last_covered) + GRACE
     }
 
     async fn inject_next(&mut self, lab: &mut Lab) -> Result<(), RunError> {
